@@ -119,7 +119,11 @@ impl Outcomes {
 
     /// Returns whether a transaction can have had an effect, if it failed.
     pub fn effect(&self, id: TransactionId) -> Option<Effect> {
-        let effect = self.rejection(id)?.into();
+        let effect = match self.rejection(id)? {
+            // A removed account that is created again can use the nonce once more.
+            Rejection::NoAccount => return Some(Effect::Unknown),
+            rejection => rejection.into(),
+        };
         Some(if self.transactions.entries.get(&id)?.is_ruled_out { Effect::None } else { effect })
     }
 
@@ -225,8 +229,8 @@ mod tests {
         let id = Hash([1; 32]);
         outcomes.expect(id, None);
         assert_eq!(outcomes.cause(id), None);
-        outcomes.note(&Notice::Failed { id, rejection: Rejection::NoAccount });
-        assert_eq!(outcomes.cause(id).unwrap().code, "no_account");
+        outcomes.note(&Notice::Failed { id, rejection: Rejection::Withdrawn });
+        assert_eq!(outcomes.cause(id).unwrap().code, "withdrawn");
         assert_eq!(outcomes.effect(id), Some(Effect::None));
     }
 
@@ -238,5 +242,7 @@ mod tests {
         assert_eq!(outcomes.effect(id), Some(Effect::Unknown));
         outcomes.rule_out(id);
         assert_eq!(outcomes.effect(id), Some(Effect::None));
+        outcomes.note(&Notice::Failed { id, rejection: Rejection::NoAccount });
+        assert_eq!(outcomes.effect(id), Some(Effect::Unknown));
     }
 }

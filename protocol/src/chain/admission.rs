@@ -217,17 +217,34 @@ impl Chain {
     /// Drops the transactions whose nonces were used in blocks that [`Chain::adopt`] skipped. They
     /// may be in those blocks, so no other reason must be given for them.
     pub(crate) fn drop_skipped(&mut self) -> Vec<(TransactionId, Rejection)> {
-        let skipped = |pending: &VerifiedTransaction| {
-            let Transaction { sender, nonce, .. } = pending.transaction();
-            let account = self.state().account(&sender.peer).filter(|it| *nonce <= it.nonce)?;
-            let next = self.mempool.next_nonce(&sender.peer, &account);
-            Some((pending.id(), Rejection::NonceUsed { next }))
-        };
-        let dropped: Vec<_> = self.mempool.iter().filter_map(skipped).collect();
+        let dropped: Vec<_> = self.mempool.iter().filter_map(|it| self.skipped(it)).collect();
         for (id, _) in &dropped {
             self.mempool.remove(id);
         }
         dropped
+    }
+
+    /// Returns the rejection that [`drop_skipped`](Self::drop_skipped) gives a transaction, if any.
+    pub(crate) fn skipped(
+        &self,
+        pending: &VerifiedTransaction,
+    ) -> Option<(TransactionId, Rejection)> {
+        let Transaction { sender, nonce, .. } = pending.transaction();
+        let account = self.state().account(&sender.peer).filter(|it| *nonce <= it.nonce)?;
+        let next = self.mempool.next_nonce(&sender.peer, &account);
+        Some((pending.id(), Rejection::NonceUsed { next }))
+    }
+
+    /// Why no block after the finalized one can include a transaction; `None` if one can.
+    pub(crate) fn exclusion(&self, transaction: &VerifiedTransaction) -> Option<Rejection> {
+        let account = self.state().account(&transaction.transaction().sender.peer);
+        self.impossible(transaction, account)
+    }
+
+    /// Returns the pending transaction with the sender and nonce of `new`.
+    pub(crate) fn rival_of(&self, new: &VerifiedTransaction) -> Option<VerifiedTransaction> {
+        let Transaction { sender, nonce, .. } = new.transaction();
+        self.mempool.at(&sender.peer, *nonce).cloned()
     }
 
     /// Drops the transactions that can no longer be included after the finalized block.
@@ -347,8 +364,8 @@ impl Chain {
     /// its sender until it expires; or if `new` is a no-op that withdraws the pending one. A no-op
     /// is never withdrawn, so this happens once per nonce.
     ///
-    /// A withdrawn transaction is reported as failed when the no-op or its replacement expires, so
-    /// neither may expire sooner.
+    /// Neither a no-op nor its replacement may expire sooner than the withdrawn transaction, which
+    /// could otherwise be included after all.
     fn replaced(&self, new: &VerifiedTransaction, account: &Account) -> Replaced {
         let Transaction { sender, nonce, operation, .. } = new.transaction();
         let pending = self.mempool.at(&sender.peer, *nonce)?;

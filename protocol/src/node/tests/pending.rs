@@ -89,6 +89,25 @@ fn a_withdrawal_is_neither_made_nor_replaced_by_a_transaction_that_expires_soone
 }
 
 #[test]
+fn a_replaced_invalid_transaction_fails_only_once_a_block_excludes_it() {
+    let mut net = Network::validators(2).start();
+    let mut pay =
+        |nonce, chips| transfer(&mut net, Nonce(nonce), 1, Chips(chips), Height(1_000)).unwrap();
+    let replaced = pay(3, 10_000);
+    // The earlier payment makes it invalid here, but a peer may never get that one.
+    pay(2, 100);
+    let replacement = pay(3, 2);
+    net.perform_actions(0);
+    let has_failed = |net: &Network| {
+        net.hosts[0].notices.iter().any(|it| matches!(it,
+            Notice::Failed { id, rejection: Rejection::InsufficientFunds { .. } } if *id == replaced))
+    };
+    assert!(!has_failed(&net));
+    net.wait_until(MINUTE, |net| net.done(0, replacement).is_some());
+    assert!(has_failed(&net));
+}
+
+#[test]
 fn every_command_in_a_series_of_withdrawals_gets_a_result() {
     let mut net = Network::validators(2).start();
     let mut pay = |nonce, to, chips| {

@@ -103,8 +103,9 @@ impl Node {
         if self.offer_deadline().is_none() {
             self.pending.postpone_offer(self.now);
         }
+        let rival = self.chain.rival_of(&new);
         match self.chain.submit(new) {
-            Ok(displaced) => self.on_displaced(id, displaced),
+            Ok(displaced) => self.on_displaced(id, rival, displaced),
             Err(MempoolError::Known) if self.chain.take_deferred_relay(&signed) => {}
             Err(MempoolError::Known) => return Ok(id),
             Err(MempoolError::Rejected(rejection)) => {
@@ -144,9 +145,10 @@ impl Node {
             return self.charge_for(Work::Players, link, 1);
         }
         let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
+        let rival = self.chain.rival_of(&transaction);
         match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
-                self.on_displaced(id, displaced);
+                self.on_displaced(id, rival, displaced);
                 self.relay_transaction(link, sender, &signed);
                 // An overfull mempool would refuse the next transaction of the same batch.
                 let evicted = self.chain.evict_excess();
@@ -193,21 +195,20 @@ impl Node {
         None
     }
 
-    /// Handles the replacement of a pending transaction. A withdrawn one may still become final,
-    /// because peers hold it, so its result is reported only once its nonce is used.
-    fn on_displaced(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
-        let Some((id, rejection)) = displaced else { return };
-        // A withdrawal that has become invalid can be replaced in turn.
-        let mut withdrawn = self.pending.remove_withdrawal(&id);
-        if rejection == Rejection::Withdrawn {
-            withdrawn.insert(id);
-        } else {
-            self.report_failed([(id, rejection)]);
+    /// Handles the replacement of a pending transaction. It may still become final, because peers
+    /// hold it, so a local command fails only once blocks exclude it.
+    fn on_displaced(
+        &mut self,
+        by: TransactionId,
+        old: Option<VerifiedTransaction>,
+        displaced: Option<(TransactionId, Rejection)>,
+    ) {
+        let (Some(old), Some((id, rejection))) = (old, displaced) else { return };
+        if rejection != Rejection::Withdrawn {
+            self.report_dropped_to_clients(&id, &RejectReason::Rejected(rejection.clone()));
         }
-        for id in withdrawn {
-            if self.pending.add_withdrawal(by, id) {
-                self.chain.pin(&by);
-            }
+        if self.pending.displace(old, rejection) {
+            self.chain.pin(&by);
         }
     }
 
@@ -248,7 +249,6 @@ impl Node {
         executed: impl Iterator<Item = (TransactionId, Option<TableId>)>,
         dropped: Vec<(TransactionId, Rejection)>,
     ) {
-        let mut resolved = Vec::new();
         for (id, table) in executed {
             self.report_final_to_clients(&id);
             if let Some(entry) = table.and_then(|table| self.chain.state().table(table)) {
@@ -257,25 +257,18 @@ impl Node {
             if self.pending.remove_command(&id) {
                 self.notify(Notice::Done { id, height, table });
             }
-            resolved.push(id);
         }
-        resolved.extend(dropped.iter().map(|(id, _)| *id));
         self.report_failed(dropped);
-        // Once a no-op is resolved, the command that it replaced has failed, unless that is final.
-        for no_op in resolved {
-            let replaced = self.pending.remove_withdrawal(&no_op);
-            self.report_failed(replaced.into_iter().map(|id| (id, Rejection::Withdrawn)));
-        }
+        self.report_failed(self.pending.excluded(&self.chain));
         let stuck = self.chain.evict_stuck();
         self.report_evicted(stuck);
     }
 
     /// Reports the pending transactions that the jump to a downloaded state has made obsolete.
     pub(super) fn resolve_skipped(&mut self) {
-        for (id, rejection) in self.chain.drop_skipped() {
-            let ids = [id].into_iter().chain(self.pending.remove_withdrawal(&id));
-            self.report_failed(ids.map(|id| (id, rejection.clone())));
-        }
+        let dropped = self.chain.drop_skipped();
+        self.report_failed(dropped);
+        self.report_failed(self.pending.skipped(&self.chain));
     }
 
     /// Reports dropped transactions to the local player and to light nodes.

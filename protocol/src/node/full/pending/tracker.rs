@@ -3,9 +3,10 @@
 //! The transactions themselves are in the chain's mempool.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::chain::{Chain, Nonce, Operation, Transaction, TransactionId, VerifiedTransaction};
+use crate::chain::{Chain, Nonce, Operation, Rejection, Transaction, VerifiedTransaction};
 use crate::event::CommandId;
 use crate::identity::PeerId;
 use crate::mesh::{Bucket, Buckets, Rate};
@@ -27,8 +28,9 @@ const LINKS_PER_INTERVAL: usize = 8;
 pub(crate) struct Pending {
     /// Local commands that are not final yet. Bounded by the mempool.
     commands: BTreeSet<CommandId>,
-    /// No-op transactions and their replacements, each with the commands that wait for its result.
-    withdrawals: BTreeMap<TransactionId, BTreeSet<CommandId>>,
+    /// Those that another transaction with their nonce has replaced in the mempool, and why. Peers
+    /// may still hold them.
+    displaced: BTreeMap<CommandId, (VerifiedTransaction, Rejection)>,
     /// The number of nonces that the next own transaction skips. Peers may still hold transactions
     /// that a previous process signed.
     nonce_gap: u64,
@@ -47,7 +49,7 @@ impl Pending {
     pub(crate) const fn new(openings: Rate, nonce_gap: u64, now: Time) -> Self {
         Self {
             commands: BTreeSet::new(),
-            withdrawals: BTreeMap::new(),
+            displaced: BTreeMap::new(),
             nonce_gap,
             openings: Buckets::new(openings, MAX_OPENERS),
             relay_validators: Bucket::new(now, Rate { burst: 4096, per_second: 4000 }),
@@ -86,26 +88,41 @@ impl Pending {
     }
 
     pub(crate) fn add_command(&mut self, id: CommandId) {
+        self.displaced.remove(&id);
         self.commands.insert(id);
     }
 
     /// Stops tracking a command. Returns whether it was one of the local player's.
     pub(crate) fn remove_command(&mut self, id: &CommandId) -> bool {
+        self.displaced.remove(id);
         self.commands.remove(id)
     }
 
-    /// Records that `no_op` replaces `id`, if that is a local command. Returns whether it is.
-    pub(super) fn add_withdrawal(&mut self, no_op: TransactionId, id: CommandId) -> bool {
-        let is_local = self.commands.contains(&id);
-        if is_local {
-            self.withdrawals.entry(no_op).or_default().insert(id);
+    /// Keeps a transaction that was replaced in the mempool, if it is a local command. Returns
+    /// whether the result of any local command depends on its replacement.
+    pub(super) fn displace(&mut self, old: VerifiedTransaction, rejection: Rejection) -> bool {
+        let slot =
+            |it: &VerifiedTransaction| (it.transaction().sender.peer, it.transaction().nonce);
+        let taken = slot(&old);
+        if self.commands.contains(&old.id()) {
+            self.displaced.insert(old.id(), (old, rejection));
         }
-        is_local
+        self.displaced.values().any(|(it, _)| slot(it) == taken)
     }
 
-    /// Stops tracking a no-op, and returns the commands that it replaced.
-    pub(super) fn remove_withdrawal(&mut self, no_op: &TransactionId) -> BTreeSet<CommandId> {
-        self.withdrawals.remove(no_op).unwrap_or_default()
+    /// Returns the displaced commands that can no longer be included, and why each was displaced.
+    pub(super) fn excluded(&self, chain: &Chain) -> Vec<(CommandId, Rejection)> {
+        let excluded = self.displaced.values().filter_map(|(it, rejection)| {
+            // That reason tells drivers that the exclusion may not last.
+            let is_removed = chain.exclusion(it)? == Rejection::NoAccount;
+            Some((it.id(), if is_removed { Rejection::NoAccount } else { rejection.clone() }))
+        });
+        excluded.collect()
+    }
+
+    /// Returns the displaced commands whose nonces were used in skipped blocks.
+    pub(super) fn skipped(&self, chain: &Chain) -> Vec<(CommandId, Rejection)> {
+        self.displaced.values().filter_map(|(it, _)| chain.skipped(it)).collect()
     }
 
     /// Whether a transaction is within its sender's rate limit for opening tables, counting pending
