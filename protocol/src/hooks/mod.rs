@@ -187,6 +187,8 @@ pub enum LaterFlaw {
     ComplaintIgnored,
     /// A validator that refuses a roll for a complaint does not send that to the others.
     ComplaintNotSpread,
+    /// A light node takes any peer's refusal of a transaction as the last word.
+    RefusalBelieved,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

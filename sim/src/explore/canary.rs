@@ -53,6 +53,8 @@ struct Setting {
     wipes: u16,
     /// Number of validator changes. There are as many players as validators.
     changes: u16,
+    /// Number of further players, on light nodes.
+    light: u16,
     /// Whether the votes are aggregated.
     gathers: bool,
     dice_key: DiceKeySource,
@@ -72,6 +74,7 @@ const CALM: Setting = Setting {
     crashes: 0,
     wipes: 0,
     changes: 0,
+    light: 0,
     gathers: false,
     dice_key: DiceKeySource::Dealer,
     rules: None,
@@ -224,6 +227,10 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
     (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
     (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
     (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
+    (
+        LaterFlaw::RefusalBelieved,
+        later("refusal-believed", Setting { light: 4, strategies: &["forged-answers"], ..CALM }),
+    ),
 ];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.
@@ -357,12 +364,13 @@ impl Canary {
 impl AnyCanary {
     fn run_config(&self, seed: u64) -> RunConfig {
         let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
-        let Setting { changes, gathers, dice_key, rules, .. } = self.setting;
+        let Setting { changes, light, gathers, dice_key, rules, .. } = self.setting;
         let base = RunConfig::default();
         let config = RunConfig {
             seed,
             nodes,
-            players: if changes > 0 { nodes } else { 0 },
+            players: light + if changes > 0 { nodes } else { 0 },
+            light,
             changes,
             gathers_from: gathers.then_some(nodes),
             byzantine: u16::from(!strategies.is_empty()),

@@ -325,7 +325,7 @@ impl Outbox {
         self.check_proofs(follower);
         self.compare_nonces(follower.height());
         self.drive_search();
-        self.apply_statuses(follower.height());
+        self.apply_statuses(follower.height(), follower.validators().hooks());
         self.report_openings();
         self.sign_queued(follower);
         if !self.sent.is_empty() {

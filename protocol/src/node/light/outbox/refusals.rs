@@ -14,6 +14,7 @@ use crate::block::Height;
 use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
 use crate::craps::TableError;
 use crate::event::CommandError;
+use crate::hooks::{Hooks, LaterFlaw};
 use crate::node::common::output::{LightEvent, SubmitError};
 use crate::time::Time;
 
@@ -41,13 +42,17 @@ pub(super) struct Refusal {
 
 impl Outbox {
     /// Acts on the peers' acceptance or refusal of each transaction.
-    pub(super) fn apply_statuses(&mut self, height: Height) {
+    pub(super) fn apply_statuses(&mut self, height: Height, hooks: &Hooks) {
         for id in self.ids() {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
             let is_late = self.now >= sent.since + STATUS_TIMEOUT;
             let all_responded =
                 self.peers.keys().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
-            if sent.is_accepted() {
+            if hooks.has_later(LaterFlaw::RefusalBelieved)
+                && let Some(error) = sent.reject_reason()
+            {
+                self.fail(&id, error);
+            } else if sent.is_accepted() {
                 self.accept(&id);
             } else if sent.refusal.is_some() {
                 self.confirm_refusal(&id, height);
