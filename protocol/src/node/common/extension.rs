@@ -40,7 +40,7 @@ pub(crate) type Names = List<Text<NAME_BYTES>, MAX_NAMES>;
 /// A message that older releases cannot decode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Extension {
-    /// What the sender serves on this link; the response to a probe.
+    /// The capabilities of the sender on this link; the response to a probe.
     Capabilities(Names),
     /// Requests the leaves of the final blocks from this height on.
     AskLeaves(Height),
@@ -91,7 +91,7 @@ pub(crate) const fn base_cost(message: &[u8]) -> u64 {
     1 + (message.len() / BYTES_PER_WORK) as u64
 }
 
-/// What a node knows about the capabilities of the peer at one link.
+/// The known capabilities of the peer at one link.
 #[derive(Debug, Default)]
 pub(crate) struct PeerCapabilities {
     names: Option<Names>,

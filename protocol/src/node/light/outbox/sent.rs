@@ -46,7 +46,7 @@ pub(super) struct Sent {
     pub(super) is_absent_below: bool,
 }
 
-/// What the driver has been told about a transaction.
+/// The last report to the driver about a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Report {
     /// Nothing yet.

@@ -1,4 +1,4 @@
-//! What a light node reports when replies are lost, or refusals may be false.
+//! A light node's reports when replies are lost, or refusals may be false.
 
 use super::*;
 use crate::craps::TableError;
