@@ -3,10 +3,25 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Refused } from '../page/node/core.js';
+import { execute } from '../page/ui/forms.js';
 import { launch } from './browser.js';
 import { Night } from './network.js';
 import { PHONE, atTable, closePages, hasChips, isUp, place, press, visit } from './people.js';
 import { shoot } from './screens.js';
+
+test('only a refusal without effect is shown as a plain failure', async () => {
+  for (const [code, effect, message] of /** @type {any[][]} */ ([
+    ['table_full', 'none', 'refused'],
+    ['nonce_used', 'none', 'refused'],
+    ['table_full', 'unknown', 'Refused. That is not confirmed, so it may still go through.'],
+    ['nonce_used', 'unknown', /^That may have gone through/],
+  ])) {
+    /** @type {any} */
+    const node = { submit: () => ({ outcome: Promise.reject(new Refused('refused', 'refused', { code }, effect)) }) };
+    await assert.rejects(execute(node, { type: 'sit', table: 1 }), { message });
+  }
+});
 
 test('a bet whose reply is lost for 100 blocks is placed once, and never said to have failed', async (t) => {
   const [browser, night] = await Promise.all([launch(), Night.start()]);

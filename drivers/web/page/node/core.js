@@ -9,12 +9,13 @@ import { DownloadError, ROOT, download } from './origin.js';
 
 /** Why something was refused: `code` as in the local API, and a message for people. */
 export class Refused extends Error {
-  /** @param {string} code @param {string} message @param {import('../../types.js').Cause | null} [cause] */
-  constructor(code, message, cause) {
+  /** @param {string} code @param {string} message @param {import('../../types.js').Cause | null} [cause] @param {string | null} [effect] */
+  constructor(code, message, cause, effect) {
     super(message);
     this.name = 'Refused';
     this.code = code;
     this.cause = cause;
+    this.effect = effect;
   }
 }
 

@@ -566,7 +566,7 @@ export class PageNode extends EventTarget {
       const waiting = this.#waiting.get(message.question);
       this.#waiting.delete(message.question);
       const { failure } = message;
-      if (failure) waiting?.reject(new Refused(failure.code, failure.message, failure.cause));
+      if (failure) waiting?.reject(new Refused(failure.code, failure.message, failure.cause, failure.effect));
       else waiting?.resolve(message.answer);
       this.#hasResponse ||= !failure;
     } else if ('event' in message) {

@@ -11,6 +11,7 @@ export const joinText = {
   copyByHand: 'Selected: copy it now',
   notKnownYet: 'Not known yet whether that went through. Still checking, so don’t repeat it.',
   notKnown: 'That may have gone through. Check your chips and bets before you repeat it.',
+  notConfirmed: 'That is not confirmed, so it may still go through.',
   unreachable: 'The host’s computer is not answering. Check the Wi-Fi, then try again.',
   unreachableRelayed: 'The host’s computer is not answering. Check your internet connection, then try again.',
   noKeySession: 'The host’s BitCraps or this browser cannot handle spare keys at this address.',

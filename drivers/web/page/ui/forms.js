@@ -87,11 +87,12 @@ export async function execute(node, operation, onDelay) {
   const timer = onDelay && node.condition.online ? setTimeout(onDelay, DELAY_MS, joinText.notKnownYet) : undefined;
   try {
     const played = await outcome;
-    if (played.state === 'failed') throw new Refused('failed', played.reason ?? '', played.cause);
+    if (played.state === 'failed') throw new Refused('failed', played.reason ?? '', played.cause, played.effect);
     return played;
   } catch (error) {
-    const isOpen = error instanceof Refused && OPEN_CAUSES.includes(error.cause?.code ?? '');
-    throw isOpen ? new Refused('unknown', joinText.notKnown) : error;
+    if (!(error instanceof Refused) || error.effect !== 'unknown' || error.code === 'halted') throw error;
+    const isOpen = OPEN_CAUSES.includes(error.cause?.code ?? '');
+    throw new Refused('unknown', isOpen ? joinText.notKnown : `${sentence(error)} ${joinText.notConfirmed}`);
   } finally {
     clearTimeout(timer);
   }
