@@ -276,9 +276,10 @@ export class Night {
     this.#running?.tell(line);
   }
 
-  async stop() {
+  /** @param {NodeJS.Signals} [signal] */
+  async stop(signal) {
     this.#front?.close();
-    await this.#running?.stop();
+    await this.#running?.stop(signal);
   }
 
   async close() {

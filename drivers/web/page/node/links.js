@@ -70,6 +70,8 @@ export class Links {
   #failures = new WeakMap();
   /** When the node last closed each route's link after the handshake. @type {WeakMap<Route, number>} */
   #disconnects = new WeakMap();
+  /** The routes whose last dial was closed during the handshake. @type {WeakSet<Route>} */
+  #interrupted = new WeakSet();
   /** When each URL was first dialled since a WebSocket to it last opened. @type {Map<string, number>} */
   #unopened = new Map();
   #number = 0;
@@ -316,12 +318,14 @@ export class Links {
       closed: (refusal) => {
         if (refusal) this.#refusals.set(url, refusal);
         if (link.isUp) this.#disconnects.set(route, performance.now());
+        else this.#interrupted.add(route);
         this.#drop(number);
       },
     };
+    const repeats = !this.#interrupted.delete(route) && this.#failures.has(route) && !isHearsay(route);
     try {
       link.connection = door
-        ? connectByRelay({ url, door, token: this.#routes.tokenFor(route) }, this.#owner.prove, listener)
+        ? connectByRelay({ url, door, token: this.#routes.tokenFor(route), repeats }, this.#owner.prove, listener)
         : (route.dial?.(listener) ?? connectDirectly(url, listener));
     } catch {
       // Browsers refuse some URLs outright, such as `ws:` on an HTTPS page.

@@ -50,8 +50,14 @@ async function fetchOnce(url) {
   }
 }
 
-const head = () =>
-  fetch(ROOT, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout?.(STALL_MS) }).catch(() => null);
+function head() {
+  // Safari has `AbortSignal.timeout` only from version 16.
+  const controller = new AbortController();
+  const timer = setTimeout(() => controller.abort(), STALL_MS);
+  return fetch(ROOT, { method: 'HEAD', cache: 'no-store', signal: controller.signal })
+    .catch(() => null)
+    .finally(() => clearTimeout(timer));
+}
 
 /** Whether the page's server may be up. A proxy reports that it is down with a status of 500 or more. */
 export const isServerUp = async () => ((await head())?.status ?? 500) < 500;

@@ -30,6 +30,8 @@ const FRAME = 0;
 const DATAGRAM_AT = 34;
 /** The offset of the link's frame: after the datagram's type and sequence number. */
 const FRAME_AT = DATAGRAM_AT + 5;
+/** The interval at which an unanswered first frame is repeated. */
+const REPEAT_MS = 1000;
 
 /**
  * @param {string} url An HTTP URL.
@@ -72,14 +74,19 @@ export const connectDirectly = (url, listener) => openSocket(`${url}link`, [], l
 /**
  * Connects to a node's page endpoint, with a throwaway key. The gateway tells the node when that key has gone.
  *
- * @param {{url: string, token: string | null, door: string}} endpoint
+ * A gateway silently drops the frames for an absent node. With `repeats`, the first is sent until the node answers.
+ * A node that answers too slowly gets it twice, and closes the link.
+ *
+ * @param {{url: string, token: string | null, door: string, repeats?: boolean}} endpoint
  * @param {(seed: string, challenge: string) => string} prove Answers the gateway's challenge.
  * @param {Listener} listener
  * @returns {Connection}
  */
-export function connectByRelay({ url, token, door }, prove, listener) {
+export function connectByRelay({ url, token, door, repeats }, prove, listener) {
   const key = unhex(door);
   let [sent, received, isOpen] = [0, 0, false];
+  /** @type {ReturnType<typeof setInterval> | undefined} */
+  let repeater;
 
   /** @param {Uint8Array} message */
   function onMessage(message) {
@@ -97,6 +104,7 @@ export function connectByRelay({ url, token, door }, prove, listener) {
     } else if (type === GONE && isOfNode) {
       listener.closed();
     } else if (type === RECEIVED && isOfNode) {
+      clearInterval(repeater);
       const isFrame = message[DATAGRAM_AT] === FRAME && message.length > FRAME_AT;
       // A gap means that a full relay has dropped a datagram. The core would blame the node for it.
       if (isFrame && new DataView(message.buffer).getUint32(DATAGRAM_AT + 1, true) === received++)
@@ -117,7 +125,11 @@ export function connectByRelay({ url, token, door }, prove, listener) {
       new DataView(message.buffer).setUint32(DATAGRAM_AT + 1, sent++, true);
       message.set(frame, FRAME_AT);
       socket.send(message);
+      if (repeats && sent === 1 && !received) repeater = setInterval(socket.send, REPEAT_MS, message);
     },
-    close: socket.close,
+    close() {
+      clearInterval(repeater);
+      socket.close();
+    },
   };
 }
