@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, Sink};
+use bitcraps_host::net::tcp::{
+    ConnectionPermit, FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, Sink,
+};
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
-use futures_util::{SinkExt as _, StreamExt as _};
+use futures_util::{SinkExt as _, Stream, StreamExt as _};
 use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper_util::rt::TokioIo;
 use tokio::sync::{Notify, mpsc};
@@ -32,6 +34,10 @@ const WRITE_BUFFER_BYTES: usize = 2 * FRAME_BYTES;
 const CONTROL_FRAMES: u32 = 64;
 const CONTROL_WINDOW: Duration = Duration::from_secs(10);
 
+/// The silence after which a page loses a scarce connection: twice the interval of its pings. The
+/// node waits longer, during which dead connections would keep their own pages from returning.
+const CROWDED_SILENCE: Duration = Duration::from_secs(30);
+
 #[derive(Debug, thiserror::Error)]
 enum LinkError {
     #[error(transparent)]
@@ -42,10 +48,18 @@ enum LinkError {
     NotAFrame,
     #[error("the page sent too many pings or pongs")]
     ControlFlood,
+    #[error("the page is silent, and connections are scarce")]
+    Silent,
 }
 
 /// Serves a connection as a link of the node until either of them ends.
-pub(super) async fn serve(upgrade: OnUpgrade, endpoint: Endpoint, links: &Links, limits: &Limits) {
+pub(super) async fn serve(
+    upgrade: OnUpgrade,
+    endpoint: Endpoint,
+    links: &Links,
+    limits: &Limits,
+    permit: ConnectionPermit,
+) {
     let Ok(Ok(upgraded)) = timeout(UPGRADE_TIMEOUT, upgrade).await else { return };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BYTES)
@@ -68,7 +82,7 @@ pub(super) async fn serve(upgrade: OnUpgrade, endpoint: Endpoint, links: &Links,
     inbound.mark_as_page();
     let (writer, reader) = socket.split();
     let result = tokio::select! {
-        result = receive(reader, &inbound, &credit, limits) => result,
+        result = receive(reader, &inbound, &credit, limits, &permit) => result,
         result = send(writer, frames, &inbound, limits) => result,
         () = sleep(limits.lifetime(Direction::Inbound)) => Ok(()),
     };
@@ -82,9 +96,10 @@ async fn receive(
     inbound: &LinkInbound,
     credit: &Notify,
     limits: &Limits,
+    permit: &ConnectionPermit,
 ) -> Result<(), LinkError> {
     let (mut window, mut control_frames) = (Instant::now(), 0);
-    while let Some(message) = reader.next().await {
+    while let Some(message) = next_message(&mut reader, permit).await? {
         match message? {
             Message::Binary(frame) if !frame.is_empty() => {
                 let bytes = frame.len();
@@ -107,6 +122,19 @@ async fn receive(
         }
     }
     Ok(())
+}
+
+async fn next_message<S: Stream + Unpin>(
+    reader: &mut S,
+    permit: &ConnectionPermit,
+) -> Result<Option<S::Item>, LinkError> {
+    // Checked first too, because the others of one outage time out just before this one.
+    let was_scarce = permit.is_scarce();
+    match timeout(CROWDED_SILENCE, reader.next()).await {
+        Ok(message) => Ok(message),
+        Err(_) if was_scarce || permit.is_scarce() => Err(LinkError::Silent),
+        Err(_) => Ok(reader.next().await),
+    }
 }
 
 /// Writes the node's frames until the node closes the link.
@@ -139,5 +167,33 @@ async fn send(
         Ok(Ok(()) | Err(tungstenite::Error::ConnectionClosed)) => Ok(()),
         Ok(Err(error)) => Err(error.into()),
         Err(_) => Err(LinkError::WriteTimeout),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use bitcraps_host::net::tcp::ConnectionLimiter;
+    use futures_util::future::join_all;
+    use futures_util::stream::pending;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn silent_pages_are_closed_only_if_they_could_not_all_return() {
+        for (pages, addresses, closed) in [(128, 128, 0), (250, 250, 250), (32, 1, 0), (33, 1, 33)]
+        {
+            let limiter = ConnectionLimiter::new(256, 64);
+            let waits = (0..pages).map(|page| {
+                let permit =
+                    limiter.take(Ipv4Addr::new(192, 0, 2, page % addresses).into()).unwrap();
+                timeout(Duration::from_secs(31), async move {
+                    next_message(&mut pending::<()>(), &permit).await
+                })
+            });
+            let ends = join_all(waits).await;
+            assert_eq!(ends.iter().filter(|it| matches!(it, Ok(Err(_)))).count(), closed);
+        }
     }
 }

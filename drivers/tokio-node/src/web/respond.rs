@@ -190,8 +190,7 @@ impl Site {
         let upgrade = hyper::upgrade::on(&mut request);
         let (links, limits) = (self.links.clone(), self.limits.clone());
         tokio::spawn(until(client.stop, async move {
-            link::serve(upgrade, endpoint_of(&source), &links, &limits).await;
-            drop(permit);
+            link::serve(upgrade, endpoint_of(&source), &links, &limits, permit).await;
         }));
         let mut answer = Response::new(Full::default());
         *answer.status_mut() = StatusCode::SWITCHING_PROTOCOLS;

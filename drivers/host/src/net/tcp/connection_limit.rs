@@ -40,6 +40,16 @@ impl ConnectionLimiter {
     }
 }
 
+impl ConnectionPermit {
+    /// Whether over half of a limit is taken, so that not every client could connect a second time.
+    pub fn is_scarce(&self) -> bool {
+        let ConnectionLimiter { max, max_per_source, taken } = &self.limiter;
+        let taken = lock(taken);
+        taken.values().sum::<usize>() > max / 2
+            || taken.get(&self.source).is_some_and(|count| *count > max_per_source / 2)
+    }
+}
+
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut taken = lock(&self.limiter.taken);
