@@ -128,7 +128,12 @@ impl Handle {
 
     /// Calls `query` with the node. Light nodes only.
     pub fn query_light(&self, query: impl FnOnce(&LightNode) + Send + 'static) {
-        self.request(Input::QueryLight(Box::new(query)));
+        self.request(Input::QueryLight(Box::new(|node| query(node))));
+    }
+
+    /// Calls [`LightNode::note_absent`].
+    pub(crate) fn note_absent(&self, id: CommandId, height: Height) {
+        self.request(Input::QueryLight(Box::new(move |node| node.note_absent(id, height))));
     }
 
     /// Calls `query` with the node. Full nodes only.

@@ -25,7 +25,7 @@ use super::common::packet::{Packet, Traits};
 use super::common::sealing::{Scope, replay_epochs, seal};
 use super::common::signer::{Signer, nonce_gap};
 use super::common::status::{DiceStatus, PrivateStatus, Status};
-use crate::block::{Header, Milestone, View};
+use crate::block::{Header, Height, Milestone, View};
 use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, TransactionId};
 use crate::consensus::halt::Halt;
 use crate::event::{Action, Command, CommandError, Endpoint, Event, Fault, LinkId, Notice};
@@ -299,6 +299,20 @@ impl LightNode {
     /// As [`Node::presign`](super::Node::presign), with a nonce from [`Self::next_nonce`].
     pub fn presign(&self, operation: Operation, nonce: Nonce, lifetime: u64) -> SignedTransaction {
         self.signer.sign(operation, nonce, self.follower.height(), lifetime).signed().clone()
+    }
+
+    /// Returns one of the last 128 transactions that were signed for a [`Command::Operate`], and a
+    /// height at which its nonce was unused.
+    #[doc(hidden)]
+    pub fn recently_signed(&self, id: TransactionId) -> Option<(SignedTransaction, Height)> {
+        self.outbox.recently_signed(id)
+    }
+
+    /// Declares that no block up to `height` includes a stored transaction that has just been
+    /// submitted again. The search of the later blocks can then rule it out.
+    #[doc(hidden)]
+    pub fn note_absent(&mut self, id: TransactionId, height: Height) {
+        self.outbox.note_absent(id, height);
     }
 
     /// As [`Node::withdrawals`](super::Node::withdrawals).

@@ -62,7 +62,7 @@ pub type LightReply = Box<dyn FnOnce(Result<CommandId, SubmitError>) + Send>;
 pub type NodeQuery = Box<dyn FnOnce(&Node) + Send>;
 
 /// A query that runs on a light node's thread.
-pub type LightNodeQuery = Box<dyn FnOnce(&LightNode) + Send>;
+pub type LightNodeQuery = Box<dyn FnOnce(&mut LightNode) + Send>;
 
 /// The callback for the result of a proof request.
 pub type ProofReply = Box<dyn FnOnce(Result<Proven, QueryError>) + Send>;

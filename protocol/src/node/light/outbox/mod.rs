@@ -12,6 +12,7 @@ mod refusals;
 mod results;
 mod search;
 mod sent;
+mod stored;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -80,6 +81,8 @@ pub(crate) struct Outbox {
     /// Operations that are not signed yet, oldest first.
     unsigned: VecDeque<Unsigned>,
     sent: BTreeMap<TransactionId, Sent>,
+    /// The latest operations that were signed here, each with a height at which its nonce was unused.
+    signed: VecDeque<(VerifiedTransaction, Height)>,
     /// The last proven account of each sender that has something in flight.
     accounts: BTreeMap<PeerId, ProvenAccount>,
     /// The pending queries.
@@ -142,6 +145,7 @@ impl Outbox {
             peers: BTreeMap::new(),
             unsigned: VecDeque::new(),
             sent: BTreeMap::new(),
+            signed: VecDeque::new(),
             accounts: BTreeMap::new(),
             queries: BTreeSet::new(),
             effects: Effects::default(),
@@ -393,6 +397,7 @@ impl Outbox {
                 lifetime -= 1;
             }
             let transaction = self.signer.sign(operation, nonce, height, lifetime);
+            self.note_signed(&transaction);
             self.track(Sent::new(transaction, Report::Due(submission), self.now, height));
         }
     }

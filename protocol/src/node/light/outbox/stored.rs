@@ -1,0 +1,26 @@
+//! Lets a driver store transactions, and have their outcomes proved after a restart.
+
+use super::{MAX_PENDING, Outbox};
+use crate::block::Height;
+use crate::chain::{SignedTransaction, TransactionId, VerifiedTransaction};
+
+impl Outbox {
+    pub(super) fn note_signed(&mut self, transaction: &VerifiedTransaction) {
+        let Some(known) = self.accounts.get(&self.signer.peer()) else { return };
+        self.signed.truncate(2 * MAX_PENDING - 1);
+        self.signed.push_front((transaction.clone(), known.height));
+    }
+
+    pub(crate) fn recently_signed(&self, id: TransactionId) -> Option<(SignedTransaction, Height)> {
+        let (transaction, after) = self.signed.iter().find(|(it, _)| it.id() == id)?;
+        Some((transaction.signed().clone(), *after))
+    }
+
+    pub(crate) fn note_absent(&mut self, id: TransactionId, height: Height) {
+        if let Some(sent) = self.sent.get_mut(&id) {
+            sent.note_unused(height);
+            // An earlier process may have signed others with its nonce, so only a proof counts.
+            sent.has_unique_nonce = false;
+        }
+    }
+}
