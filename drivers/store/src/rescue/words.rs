@@ -84,13 +84,11 @@ impl Shell {
 
     fn render_start(&self, command: &StartCommand) -> String {
         let StartCommand { start, typed, options, backup, peers } = command;
-        let mut text = typed.clone().unwrap_or_else(|| {
-            let name = self.command(if start.hosts { "host" } else { "node" });
+        let consent = if start.accepts_loss { " --accept-lost-journal" } else { "" };
+        let mut text = typed.clone().map(|typed| typed + consent).unwrap_or_else(|| {
+            let name = self.command(if start.hosts { "host" } else { "node" }) + consent;
             options.iter().fold(name, |text, word| format!("{text} {}", (self.quote)(word)))
         });
-        if start.accepts_loss {
-            text += " --accept-lost-journal";
-        }
         text += &self.flag("--backup", backup.as_deref());
         text += &self.flag("--peers", peers.as_deref());
         text

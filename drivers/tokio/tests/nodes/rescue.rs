@@ -293,9 +293,8 @@ async fn every_command_gives_an_old_copy_the_same_next_step() {
     fs::remove_file(home.join("journal/loss-accepted")).unwrap();
     let (status, restored) = (said_by(home, &["status"]), answer(home, &["game", "restore"]).await);
     let [before, after] = [&status, &restored].map(|said| last_advice(said, "Continue with: "));
-    let (start, rest) = before.split_once(" --accept-lost-journal").expect(before);
-    assert!(start.contains(" host"), "{before}");
-    assert_eq!([start, rest].concat(), after);
+    assert!(status.contains("host --accept-lost-journal"), "{status}");
+    assert_eq!(before.replace(" --accept-lost-journal", ""), after);
     let host = laptop.continue_as(&restored);
     host.link().await;
     host.runs(&["balance", "hanna"]).await;
