@@ -8,11 +8,12 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::node::Node;
 
+use super::super::blocking::spawn_blocking;
 use super::super::purse::{Reserved, Wanted};
-use super::super::{After, PluginView, ask};
+use super::super::{After, EventId, EventStream, Follow, PluginView, ask};
 use super::{
-    Answer, ApiRequest, CauseCode, Code, EventId, EventStream, Follow, Guest, IdempotencyKey,
-    Reader, RequestError, Service, Timeout, parse, spawn_blocking,
+    Answer, ApiRequest, CauseCode, Code, Guest, IdempotencyKey, Reader, RequestError, Service,
+    Timeout, parse,
 };
 use crate::sys::sync::{StdArc, lock};
 

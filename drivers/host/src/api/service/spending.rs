@@ -1,12 +1,16 @@
 //! The routes that spend chips: transactions and invitations.
 
-use bitcraps_api::{rounding, saved_text};
+use bitcraps_api::{rounding, saved_text, table_not_found};
 use bitcraps_protocol::chain::{Operation, TableAction};
+use bitcraps_protocol::craps::Player;
+use bitcraps_protocol::node::Node;
 use serde::de::DeserializeOwned;
 
 use super::{Answer, Guest, IdempotencyKey, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
-use crate::api::{InvitationRequest, OperationRequest, TransactionRequest};
+use crate::api::{
+    CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, light,
+};
 
 /// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded
 /// or a value is ambiguous.
@@ -75,6 +79,41 @@ impl Service {
             return Err(self.hub.failure(id, reason));
         }
         Ok(self.transaction_response(id, outcome).await)
+    }
+
+    /// Refuses a new table if its owner has reached the limit. Only a full node can count tables.
+    async fn admit_game(&self, operation: &OperationRequest) -> Result<(), RequestError> {
+        let Some(most) = self.max_games.get().copied() else { return Ok(()) };
+        if self.is_light || !matches!(operation, OperationRequest::OpenTable { .. }) {
+            return Ok(());
+        }
+        let count = |node: &Node| {
+            let me = node.address().peer;
+            node.state().tables().filter(|(_, entry)| entry.owner == me).count()
+        };
+        if ask::query(&self.handle, count).await? < most {
+            return Ok(());
+        }
+        let message = format!(
+            "you own {most} open tables, and the setting max_games allows no more: close one first"
+        );
+        Err(RequestError::new(Code::Refused, CauseCode::MAX_GAMES.with(most), message))
+    }
+
+    /// Resolves odds without their flat bet against the table's bets.
+    async fn with_odds_named(
+        &self,
+        operation: OperationRequest,
+    ) -> Result<OperationRequest, RequestError> {
+        let Some(id) = operation.unnamed_odds() else { return Ok(operation) };
+        if self.is_light {
+            return light::with_odds_named(&self.handle, id, operation).await;
+        }
+        let find = move |node: &Node| {
+            let table = &node.state().table(id).ok_or_else(|| table_not_found(id))?.table;
+            operation.resolve_odds(table, Player(node.status().peer.0))
+        };
+        ask::query(&self.handle, find).await?
     }
 
     /// Creates a ticket and pays its chips. The ticket is valid even if `timeout` completes before

@@ -1,0 +1,298 @@
+//! Maps each request to its handler, on full nodes, relays and light nodes.
+
+use std::sync::atomic::Ordering;
+
+use bitcraps_api::seat::{self, Sight};
+use bitcraps_api::{shown, table_not_found};
+use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::node::{LightNode, Node, Status};
+
+use super::spending::{parse_spending, parse_transaction};
+use super::{Reader, Service, Timeout, parse};
+use crate::api::answer::json;
+use crate::api::blocking::spawn_blocking;
+use crate::api::hand_file::HandFile;
+use crate::api::route::{OPENAPI, no_path};
+use crate::api::stream::Snapshot;
+use crate::api::{
+    self, Answer, ApiRequest, CauseCode, ChatView, Code, EventId, EventStream, Follow,
+    GroupRenewal, IdempotencyKey, Lines, Outcome, RequestError, SnapshotView, ask, inclusion,
+    light,
+};
+
+impl Service {
+    pub(super) async fn dispatch(
+        &self,
+        reader: &Reader<'_>,
+        request: ApiRequest,
+        body: &[u8],
+        key: Option<&IdempotencyKey>,
+        timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        let request =
+            if self.is_relay { request } else { self.labeller.route(reader, request).await? };
+        self.admit_chat(&request)?;
+        if self.is_light {
+            return self.dispatch_light(reader, request, body, key, timeout).await;
+        }
+        if self.is_relay
+            && !matches!(
+                request,
+                ApiRequest::Status
+                    | ApiRequest::Metrics
+                    | ApiRequest::Health(_)
+                    | ApiRequest::Events(_)
+                    | ApiRequest::Night
+                    | ApiRequest::OpenApi
+                    | ApiRequest::Life
+            )
+        {
+            let message = "this is a relay: it passes on encrypted traffic and knows neither \
+                           accounts nor tables; ask a member's node";
+            return Err(RequestError::new(Code::Refused, CauseCode::NEEDS_FULL_NODE, message));
+        }
+        let handle = &self.handle;
+        Ok(match request {
+            ApiRequest::Status => {
+                self.count_budgets().await;
+                Answer::of(&self.condition(&*reader.status().await?))
+            }
+            ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
+            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Supply => {
+                let latest = |node: &Node| (node.header().height, node.state().clone());
+                let (height, state) = reader.query(latest).await?;
+                Answer::of(
+                    &spawn_blocking(move || Ok(api::EscrowedSupply::at(height, &state))).await?,
+                )
+            }
+            ApiRequest::Account(id) => {
+                let find = move |node: &Node| api::find_account(node.state(), &id);
+                Answer::of(&reader.query(find).await??)
+            }
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
+            ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
+            ApiRequest::Tables => Answer::of(&reader.query(hosted_tables).await?),
+            ApiRequest::Table(id) => Answer::of(&Self::table(reader, id).await?),
+            ApiRequest::Odds(id) => {
+                let (rules, odds) = (Self::table(reader, id).await?.table.rules, self.odds.clone());
+                Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
+            }
+            ApiRequest::Seat(id, player) => {
+                let find = move |node: &Node| {
+                    Sight::capture(node, id, player.unwrap_or_else(|| node.address().peer))
+                };
+                let (sight, thrown) = reader.query(find).await??;
+                let player = sight.player;
+                let labels = self.labeller.at_table(id, &sight.entry).await?;
+                let view = move || Ok(sight.view(thrown.map(|it| seat::result(it, player))));
+                let mut view = spawn_blocking(view).await?;
+                view.labels = labels;
+                Answer::of(&view)
+            }
+            ApiRequest::Hands(id) => {
+                Answer::lines(Lines::Hands(Box::new(HandFile::of(reader, id).await?)))
+            }
+            ApiRequest::Receipt(table, round, player) => {
+                let material = api::receipt::find_material(reader, table, round).await?;
+                Answer::of(&spawn_blocking(move || api::build_receipt(material, player)).await?)
+            }
+            ApiRequest::Games => Answer::of(&api::games::list(reader).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
+            ApiRequest::History(query) => Answer::of(&api::history::find(reader, query).await?),
+            ApiRequest::HistoryPage(query, cursor) => {
+                Answer::of(&api::history::page(reader, query, cursor).await?)
+            }
+            ApiRequest::Activity(after) => Answer::of(&api::activity::find(reader, after).await?),
+            ApiRequest::Header => Answer::of(&reader.query(api::header).await?),
+            ApiRequest::Blocks(from) => {
+                let records = ask::blocks(handle, from).await?;
+                // Queried after the blocks, so that their dice keys are all known.
+                let frame = reader.query(api::blocks_frame).await?;
+                Answer::of(&spawn_blocking(move || api::fill_blocks(frame, records)).await?)
+            }
+            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Transaction { id, wait } => {
+                if self.hub.outcome(id) == Outcome::Unknown {
+                    // Without the history, the transaction stays unknown.
+                    let _ = inclusion::recall(handle, &self.hub, id).await;
+                }
+                self.transaction(id, wait, timeout).await?
+            }
+            ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
+            ApiRequest::Say => {
+                let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
+                let id = ask::submit(handle, Command::Say { room, words }).await?;
+                Answer::of(&ChatView { id: id.to_string() })
+            }
+            ApiRequest::Lines(room) => {
+                let lines = ask::query(handle, move |node| api::lines(node, room)).await?;
+                Answer::of(&self.owners.mark(room, lines).await)
+            }
+            ApiRequest::Invite => self.invite(parse_spending(body)?, key, timeout).await?,
+            ApiRequest::InviteGroup => {
+                let invitation =
+                    self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?;
+                Answer::of(&self.with_short_code(invitation))
+            }
+            ApiRequest::KeyCopies => Answer::of(&self.key_copies().await?),
+            ApiRequest::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),
+            ApiRequest::ReturnKey => Answer::of(&self.return_key(parse(body)?).await?),
+            ApiRequest::HostLink => Answer::of(&self.host_link(&parse(body)?)?),
+            ApiRequest::Rotate => {
+                api::rotation::answer(handle, parse(body)?, &self.inviter).await?
+            }
+            ApiRequest::Changes => Answer::of(&self.changes(reader).await?),
+            ApiRequest::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
+            ApiRequest::Snapshot => {
+                let status = handle.status();
+                handle.make_snapshot();
+                Answer::json(202, json(&SnapshotView { newest: status.snapshot.map(|it| it.0) }))
+            }
+            ApiRequest::Night => Answer::of(&self.night.request(parse(body)?, timeout).await?),
+            ApiRequest::OpenApi => Answer::json(200, OPENAPI.into()),
+            ApiRequest::HostTool => self.host_tool(body, timeout).await?,
+            ApiRequest::PageKeys | ApiRequest::ShortCode => return Err(no_path()),
+            ApiRequest::Events(follow) => self.follow(follow, true).await?,
+            ApiRequest::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
+        })
+    }
+
+    /// Handles a request on a light node, from headers and its neighbours' proofs.
+    async fn dispatch_light(
+        &self,
+        reader: &Reader<'_>,
+        request: ApiRequest,
+        body: &[u8],
+        key: Option<&IdempotencyKey>,
+        timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        let handle = &self.handle;
+        Ok(match request {
+            ApiRequest::Status => Answer::of(&self.condition(&*reader.status().await?)),
+            ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
+            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Account(id) => {
+                let key = self.labeller.resolve(&id).await?.to_string();
+                Answer::of(&light::account(reader, &key).await?)
+            }
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
+            ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
+            ApiRequest::Table(id) => Answer::of(&light::table(reader, id).await?),
+            ApiRequest::Odds(id) => {
+                let (rules, odds) =
+                    (light::table(reader, id).await?.table.rules, self.odds.clone());
+                Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
+            }
+            ApiRequest::Seat(id, player) => {
+                Answer::of(&light::seat(reader, &self.labeller, id, player).await?)
+            }
+            ApiRequest::Receipt(table, round, player) => {
+                Answer::of(&light::receipt(reader, table, round, player).await?)
+            }
+            ApiRequest::Header => Answer::of(&light::header(reader).await?),
+            ApiRequest::Night => Answer::of(&self.night.request(parse(body)?, timeout).await?),
+            ApiRequest::OpenApi => Answer::json(200, OPENAPI.into()),
+            ApiRequest::HostTool => self.host_tool(body, timeout).await?,
+            ApiRequest::PageKeys | ApiRequest::ShortCode => return Err(no_path()),
+            ApiRequest::Events(follow) => self.follow(follow, true).await?,
+            ApiRequest::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
+            ApiRequest::Games => Answer::of(&api::games::list(reader).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
+            ApiRequest::Supply => return Err(light::refuses("add up all chips")),
+            ApiRequest::Tables => Answer::of(&light::tables(reader).await?),
+            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
+            ApiRequest::Say => {
+                let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
+                Answer::of(&light::say(handle, room, words).await?)
+            }
+            ApiRequest::Lines(room) => {
+                let lines = move |node: &LightNode| shown(node.lines(room));
+                Answer::of(&self.owners.mark(room, ask::query_light(handle, lines).await?).await)
+            }
+            ApiRequest::Hands(_) => return Err(light::refuses("export hands")),
+            ApiRequest::Blocks(_) => return Err(light::refuses("show blocks")),
+            ApiRequest::History(_) | ApiRequest::HistoryPage(..) | ApiRequest::Activity(_) => {
+                return Err(light::refuses("keep history"));
+            }
+            ApiRequest::Invite | ApiRequest::InviteGroup => return Err(light::refuses("invite")),
+            ApiRequest::KeyCopies
+            | ApiRequest::SetKeyCopies
+            | ApiRequest::ReturnKey
+            | ApiRequest::HostLink => {
+                return Err(light::refuses("serve the web page"));
+            }
+            ApiRequest::Rotate => return Err(light::refuses("change the network's key")),
+            ApiRequest::Changes | ApiRequest::Change => {
+                return Err(light::refuses("change validators"));
+            }
+            ApiRequest::Snapshot => return Err(light::refuses("make snapshots")),
+        })
+    }
+
+    /// Opens an event stream in the requested format and at the requested position.
+    pub(super) async fn follow(
+        &self,
+        follow: Follow,
+        hears_chat: bool,
+    ) -> Result<Answer, RequestError> {
+        let (events, history) = (self.hub.events(), self.handle.history());
+        let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
+        let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
+        stream.annotate(self.labeller.clone(), self.owners.clone(), self.is_light);
+        if wants_snapshot {
+            let (snapshot, at) = self.snapshot().await?;
+            stream.begin_with(&snapshot, at);
+        }
+        let form = if follow.server_sent { Lines::ServerSent } else { Lines::Stream };
+        Ok(Answer::lines(form(Box::new(stream))))
+    }
+
+    /// Returns the node's state and the cursor of the last event that it reflects.
+    async fn snapshot(&self) -> Result<(Snapshot, EventId), RequestError> {
+        let events = self.hub.events().clone();
+        let snapshot = |status: &Status, tables, at: EventId| {
+            (Snapshot { r#type: "snapshot", status: api::status(status), tables }, at)
+        };
+        if self.is_light || self.is_relay {
+            return Ok(snapshot(&self.handle.status(), None, events.newest()));
+        }
+        // Events are added on the node's thread, so none comes between them and the state.
+        let find = move |node: &Node| {
+            snapshot(&node.status(), Some(api::tables(node.state())), events.newest())
+        };
+        ask::query(&self.handle, find).await
+    }
+
+    async fn table(reader: &Reader<'_>, id: TableId) -> Result<api::HostedTable, RequestError> {
+        let find = move |node: &Node| {
+            let entry = node.state().table(id).ok_or_else(|| table_not_found(id))?;
+            Ok(api::HostedTable::of(id, entry, node.state().is_dealt()))
+        };
+        reader.query(find).await?
+    }
+
+    fn admit_chat(&self, request: &ApiRequest) -> Result<(), RequestError> {
+        let is_chat = matches!(request, ApiRequest::Say | ApiRequest::Lines(_));
+        if !is_chat || !self.is_chat_disabled.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let message = "the chat is switched off here: set chat = \"on\" in bitcraps.toml";
+        Err(RequestError::new(Code::Refused, CauseCode::CHAT_DISABLED, message))
+    }
+}
+
+/// Returns the error for a wrongly nested request, which the router never creates.
+fn nested() -> RequestError {
+    RequestError::invalid("a request can have only one name and one demand")
+}
+
+fn hosted_tables(node: &Node) -> Vec<api::HostedSummary> {
+    let (state, is_dealt) = (node.state(), node.state().is_dealt());
+    state.tables().map(|(id, entry)| api::HostedSummary::of(id, entry, is_dealt)).collect()
+}

@@ -1,0 +1,108 @@
+//! Reports the outcomes of transactions, and cancels pending ones.
+
+use bitcraps_api::seat;
+use bitcraps_protocol::chain::TransactionId;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::node::{LightNode, Node};
+
+use super::{Answer, CauseCode, Code, Outcome, RequestError, Service, Timeout};
+use crate::api::answer::json;
+use crate::api::blocking::spawn_blocking;
+use crate::api::{Effect, PlayedView, RolledView, TransactionView, ask, light};
+
+impl Service {
+    /// Cancels this node's pending transactions and waits for their outcomes. Some may still be
+    /// finalized, because other nodes hold them.
+    pub(super) async fn cancel(
+        &self,
+        mut timeout: Timeout<'_>,
+    ) -> Result<Vec<TransactionView>, RequestError> {
+        self.submitter.before_cancel().await?;
+        let withdrawals = if self.is_light {
+            ask::query_light(&self.handle, LightNode::withdrawals).await?
+        } else {
+            ask::query(&self.handle, Node::withdrawals).await?
+        };
+        let (mut refusal, mut cancelled) = (None, Vec::new());
+        for (id, nothing) in withdrawals {
+            match ask::submit(&self.handle, Command::Submit(nothing)).await {
+                Ok(_) => {}
+                // The transaction may be in a block that is about to become final.
+                Err(failure) if failure.code == Code::Refused => refusal = Some(failure),
+                Err(failure) if cancelled.is_empty() => return Err(failure),
+                Err(failure) => return Err(failure.with_effect(Effect::Unknown, None)),
+            }
+            cancelled.push(id);
+        }
+        let (mut views, mut has_timed_out) = (Vec::new(), false);
+        for id in cancelled {
+            let outcome = self.outcome(id, !has_timed_out, timeout.as_mut()).await;
+            if outcome == Outcome::Waiting {
+                has_timed_out = true;
+                if let Some(failure) = refusal {
+                    return Err(failure.with_effect(Effect::Unknown, Some(id)));
+                }
+            }
+            let outcome = self.hub.certain(id, outcome);
+            views.push(TransactionView::of(id, outcome, &self.handle.status().waiting_for));
+        }
+        Ok(views)
+    }
+
+    pub(super) async fn transaction(
+        &self,
+        id: TransactionId,
+        wait: bool,
+        timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        let outcome = self.outcome(id, wait, timeout).await;
+        if outcome == Outcome::Unknown {
+            let message = if self.is_light {
+                "this light node does not know the transaction: ask a full node"
+            } else {
+                "this node does not find the transaction, but other nodes may hold it"
+            };
+            let error = RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message);
+            return Err(error.uncertain(Some(id)));
+        }
+        Ok(self.transaction_response(id, outcome).await)
+    }
+
+    pub(super) async fn outcome(
+        &self,
+        id: TransactionId,
+        wait: bool,
+        timeout: Timeout<'_>,
+    ) -> Outcome {
+        if wait { self.hub.settled(id, timeout).await } else { self.hub.outcome(id) }
+    }
+
+    /// Builds the response for a transaction, with status 202 while it has no outcome.
+    pub(super) async fn transaction_response(&self, id: TransactionId, outcome: Outcome) -> Answer {
+        let status = if outcome == Outcome::Waiting { 202 } else { 200 };
+        let roll = match outcome {
+            Outcome::Final { .. } => self.rolled(id).await,
+            Outcome::Unknown | Outcome::Waiting | Outcome::Failed { .. } => None,
+        };
+        let transaction = TransactionView::of(id, outcome, &self.handle.status().waiting_for);
+        let mut view = PlayedView::new(transaction, roll);
+        view.cause = self.hub.cause(id);
+        view.effect = self.hub.effect(id);
+        Answer::json(status, json(&view))
+    }
+
+    /// Returns this player's result of the roll that a transaction requested.
+    async fn rolled(&self, id: TransactionId) -> Option<RolledView> {
+        let (table, round) = self.hub.roll(id)?;
+        if self.is_light {
+            return light::rolled(&self.handle, table, round).await;
+        }
+        let find = move |node: &Node| {
+            let player = node.address().peer;
+            let balance = node.state().account(&player).unwrap_or_default().balance;
+            Some((node.rolls().thrown(table, round).ok()?, player, balance.0))
+        };
+        let (thrown, player, balance) = ask::query(&self.handle, find).await.ok()??;
+        spawn_blocking(move || Ok(seat::rolled(thrown, player, balance))).await.ok()
+    }
+}
