@@ -3,33 +3,32 @@
 //!
 //! The request and response types are in [`api`](crate::api).
 
+mod error;
 mod reads;
+mod streams;
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
-    AccountView, BlocksView, ChangeRequest, ChangesView, ChatLine, ChatLines, ChatRequest,
-    ChatView, ConditionView, ErrorBody, EventLine, EventView, GroupInvitationRequest,
-    GroupInvitationView, HeaderView, HealthView, HistoryCursor, HistoryPageView, HistoryQuery,
-    HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
-    InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView,
-    NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
-    ReceiptView, RequestError, RotationRequest, RotationView, SOCKET_NAME, SnapshotView,
-    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView,
+    AccountView, BlocksView, ChangeRequest, ChangesView, ChatLines, ChatRequest, ChatView,
+    ConditionView, GroupInvitationRequest, GroupInvitationView, HeaderView, HealthView,
+    HistoryCursor, HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView,
+    IdempotencyKey, InvitationRequest, InvitationView, InvitationWithCode, KeyCopiesRequest,
+    KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView,
+    OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RequestError,
+    RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView, TableSummary,
+    TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Cause, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal,
-    HostedSummary, HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
+    ActivityView, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal, HostedSummary,
+    HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
 };
 use bitcraps_host::runtime::old_branch;
-use bitcraps_host::sys::path_argument;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use bitcraps_tokio_node::sys::connect;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
@@ -41,9 +40,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
+pub use self::error::ClientError;
+use self::error::{broken, failure};
+pub use self::streams::{Events, Lines};
+
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
-/// The maximum size of a line in a streamed response.
-const MAX_LINE_BYTES: usize = 256 * 1024;
 /// The default request timeout; longer than the node's own longest wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 /// The timeout for odds, which the node may have to compute for new rules.
@@ -60,79 +61,6 @@ pub struct Client {
     key: Option<IdempotencyKey>,
     retries: u32,
     reads: reads::Reads,
-}
-
-/// An error from a [`Client`] request.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ClientError {
-    /// The node's socket cannot be reached.
-    #[error(
-        "no node is running in {at} ({source}); start one with: bitcraps node --data-dir {argument}",
-        at = data_dir.display(),
-        argument = path_argument(data_dir)
-    )]
-    Unreachable {
-        /// The data directory.
-        data_dir: PathBuf,
-        /// The operating system's error.
-        source: io::Error,
-    },
-    /// The node rejected the request.
-    #[error(transparent)]
-    Refused(#[from] RequestError),
-    /// The connection failed or timed out, or the response was malformed.
-    #[error("request to the node failed: {0}")]
-    Broken(String),
-}
-
-impl ClientError {
-    /// Returns whether a write that ended in this error can have had an effect.
-    pub fn effect(&self) -> Effect {
-        match self {
-            Self::Unreachable { source, .. }
-                if source.get_ref().is_some_and(|it| it.is::<AfterSubmission>()) =>
-            {
-                Effect::Unknown
-            }
-            Self::Unreachable { .. } => Effect::None,
-            Self::Refused(error) => error.effect(),
-            Self::Broken(_) => Effect::Unknown,
-        }
-    }
-
-    /// Converts the error of a request for the outcome of `id` to an error of its submission.
-    fn after_submitting(mut self, id: &str) -> Self {
-        let open = |reason: String| format!("{reason}; transaction {id} may still take effect");
-        match &mut self {
-            Self::Refused(error) => *error = error.clone().uncertain(id.parse().ok()),
-            Self::Unreachable { source, .. } => {
-                *source = io::Error::new(source.kind(), AfterSubmission(open(source.to_string())));
-            }
-            Self::Broken(reason) => *reason = open(reason.clone()),
-        }
-        self
-    }
-}
-
-/// The source of a [`ClientError::Unreachable`] whose transaction has already been submitted.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct AfterSubmission(String);
-
-/// A stream of events; see [`Client::events`].
-pub struct Events {
-    lines: Lines,
-    last_id: Option<String>,
-    last_cause: Option<Cause>,
-    last_is_notice: bool,
-    last_skipped: u64,
-}
-
-/// A response that is streamed line by line.
-pub struct Lines {
-    body: Incoming,
-    rest: BytesMut,
 }
 
 impl Client {
@@ -457,27 +385,6 @@ impl Client {
         Ok(view)
     }
 
-    /// Subscribes to events. Every later event is either delivered or reported as missed, except
-    /// for the blocks that a light node [skips](Events::last_skipped).
-    pub async fn events(&self) -> Result<Events, ClientError> {
-        Ok(Events::new(self.lines("/v1/events").await?, None))
-    }
-
-    /// Resumes the event stream after `id` (see [`Events::last_id`]), even across a node restart.
-    pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
-        let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
-        Ok(Events::new(lines, Some(id.to_owned())))
-    }
-
-    async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
-        let response = timeout(REQUEST_TIMEOUT, self.send(Method::GET, path, Bytes::new())).await;
-        let response = response.map_err(|_| ClientError::Broken("timed out".into()))??;
-        if !response.status().is_success() {
-            return Err(failure(&collect(response).await?));
-        }
-        Ok(Lines { body: response.into_body(), rest: BytesMut::new() })
-    }
-
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.request(Method::GET, path, Bytes::new(), REQUEST_TIMEOUT).await
     }
@@ -552,77 +459,6 @@ impl Client {
     }
 }
 
-impl Events {
-    const fn new(lines: Lines, last_id: Option<String>) -> Self {
-        Self { lines, last_id, last_cause: None, last_is_notice: false, last_skipped: 0 }
-    }
-
-    /// Returns the next event, or `None` when the node has stopped. Cancel-safe.
-    pub async fn next(&mut self) -> Result<Option<EventView>, ClientError> {
-        let Some(line) = self.lines.next().await? else { return Ok(None) };
-        let EventLine { event, event_id, cause, .. } =
-            serde_json::from_slice(&line).map_err(broken)?;
-        self.last_id = event_id.or_else(|| self.last_id.take());
-        self.last_cause = cause;
-        self.last_is_notice = matches!(event, EventView::Said { .. })
-            && serde_json::from_slice::<ChatLine>(&line).map_err(broken)?.notice;
-        self.last_skipped = 0;
-        if matches!(event, EventView::Finalized { .. }) {
-            let fields: serde_json::Value = serde_json::from_slice(&line).map_err(broken)?;
-            self.last_skipped = fields["skipped"].as_u64().unwrap_or(0);
-        }
-        Ok(Some(event))
-    }
-
-    /// Returns the number of blocks that the stream left out before the last event, if that was a
-    /// final block. A light node skips blocks, and omits most settlements even of the others.
-    pub fn last_skipped(&self) -> u64 {
-        self.last_skipped
-    }
-
-    /// Returns the cause of the last event, if that was a failure or a halt.
-    pub fn last_cause(&self) -> Option<&Cause> {
-        self.last_cause.as_ref()
-    }
-
-    /// Returns whether the last event was a chat message that is a [notice](ChatLine::notice).
-    pub fn last_is_notice(&self) -> bool {
-        self.last_is_notice
-    }
-
-    /// Returns the id of the last event for [`Client::events_after`], or `None` before the first.
-    pub fn last_id(&self) -> Option<&str> {
-        self.last_id.as_deref()
-    }
-}
-
-impl Lines {
-    /// Returns the next line with its line break, or `None` after the last one. Cancel-safe.
-    pub async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
-        loop {
-            if let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
-                let line = self.rest.split_to(end + 1).freeze();
-                if line.starts_with(b"{\"error\"") {
-                    return Err(failure(&line));
-                }
-                return Ok(Some(line));
-            }
-            if self.rest.len() > MAX_LINE_BYTES {
-                return Err(ClientError::Broken("a response line is too long".into()));
-            }
-            let Some(frame) = self.body.frame().await else { return Ok(None) };
-            if let Ok(data) = frame.map_err(broken)?.into_data() {
-                self.rest.extend_from_slice(&data);
-            }
-        }
-    }
-}
-
-/// Sanitizes an event id for a query string. Valid ids are unchanged.
-fn event_id(text: &str) -> String {
-    text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
-}
-
 /// Percent-encodes an id or name for use in a path or query.
 fn segment(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
@@ -645,15 +481,4 @@ async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {
         false => ClientError::Broken(error.to_string()),
     })?;
     Ok(collected.to_bytes())
-}
-
-fn failure(answer: &[u8]) -> ClientError {
-    match serde_json::from_slice::<ErrorBody>(answer) {
-        Ok(body) => ClientError::Refused(body.error),
-        Err(error) => broken(error),
-    }
-}
-
-fn broken(error: impl std::fmt::Display) -> ClientError {
-    ClientError::Broken(bitcraps_host::parse_error::describe(&error))
 }
