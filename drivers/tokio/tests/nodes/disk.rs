@@ -75,6 +75,9 @@ fn services_name_a_disk_error_and_recover_without_a_restart() {
     assert!(said.contains("history is paused") && said.contains("os error"), "{said}");
     let said = text(&run(&data_dir, &["doctor"]).stdout);
     assert!(said.contains("`history.redb`, and it resumes by itself"), "{said}");
+    for line in ["FAIL   audit: ", "warn   history: ", "warn   state-files: "] {
+        assert!(said.contains(line), "{said}");
+    }
 
     for name in obstacles {
         std::fs::rename(data_dir.join(name), directory.path().join(name.replace('/', "-")))

@@ -29,6 +29,10 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         checks.push(match reason.part.as_str() {
             // The operator has asked for it.
             "isolation" => check("isolation", Ok(format!("{state}; {}", reason.next))),
+            // These resume by themselves, and leave the exit code as it was up to 0.6.0.
+            part @ ("history" | "state-files") => {
+                check(part, Ok(format!("warning: {state}\n{}", reason.next)))
+            }
             part => CheckView::failed(part, state, reason.since_ms, &reason.next),
         });
     }
