@@ -84,7 +84,7 @@ async fn one_link_pays_each_player_once_until_it_is_full_or_revoked() {
     // The stored invitation resumes the claim.
     let mut carl = carl.restart(&["node"]).await;
     assert_eq!(carl.next("game").await, json!({"state": "waiting"}));
-    host.execute(OperationRequest::Admit { player: player.clone() }).await;
+    answer(&host.data_dir, &["game", "admit", "--all", "--idempotency-key", "k"]).await;
     assert_eq!(carl.next("game").await, joined);
     assert_eq!(Client::new(&carl.home).account(&player).await.unwrap().balance, 100);
     drop(carl);

@@ -86,7 +86,7 @@ pub(crate) enum Game {
         #[arg(required_unless_present = "all")]
         player: Option<String>,
         /// Admit all waiting players, oldest first
-        #[arg(long, conflicts_with_all = ["player", "idempotency_key"])]
+        #[arg(long, conflicts_with = "player")]
         all: bool,
         #[command(flatten)]
         change: Change,

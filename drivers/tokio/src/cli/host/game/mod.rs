@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use anyhow::bail;
 use bitcraps_host::api::{
-    CauseCode, GameView, NightRequest, OperationRequest, TransactionState, TransactionView,
-    parse_peer,
+    CauseCode, GameView, IdempotencyKey, NightRequest, OperationRequest, TransactionState,
+    TransactionView, parse_peer,
 };
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::identity::Address;
@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use self::find::Person;
 use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
-use crate::cli::exit::refusal;
+use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::{quantity, words};
 use crate::cli::session::{Session, timeline};
 
@@ -195,8 +195,15 @@ async fn admit_all(session: &Session, change: Change) -> anyhow::Result<()> {
     }
     let mut views = Vec::new();
     for player in game.waiting {
+        let mut change = change.clone();
+        // A key names one request.
+        if let Some(key) = &mut change.idempotency_key {
+            *key = IdempotencyKey::parse(&format!("{} {}", key.as_str(), player.peer)).map_err(
+                |_| Usage("with --all, use an idempotency key of at most 190 characters".into()),
+            )?;
+        }
         let admit = OperationRequest::Admit { player: player.peer };
-        let view = submit(session, admit, change.clone()).await?;
+        let view = submit(session, admit, change).await?;
         session.output.words(&outcome(&view, format!("admitted {}", player.called)))?;
         views.push(view);
     }
