@@ -5,8 +5,10 @@ use std::path::PathBuf;
 use bitcraps_host::api::{Code, Effect, OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::join_all;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::UnixListener;
 
-use crate::cli::{BITCRAPS, answer, json};
+use crate::cli::{BITCRAPS, answer, json, run, text};
 use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
 use crate::http::{JSON, request, unix};
 
@@ -243,4 +245,46 @@ async fn a_retry_returns_the_same_dice_and_the_same_ticket() {
     crash(&mut cluster, 0).await;
     assert_eq!((answer(&data_dir, &invite).await, roll().await), (ticket, first));
     assert_eq!(client.account(&address).await.unwrap().balance, before - 50);
+}
+
+#[tokio::test]
+async fn every_error_of_execute_after_the_submission_has_an_unknown_effect() {
+    let id = "ab".repeat(32);
+    let waiting = format!(r#"{{"id":"{id}","state":"waiting","waiting_for":""}}"#);
+    let failed = format!(r#"{{"id":"{id}","state":"failed","reason":"","effect":"unknown"}}"#);
+    let busy = r#"{"error":{"code":"busy","message":"","effect":"none"}}"#;
+    for second in [None, Some((200, "cut")), Some((503, busy)), Some((200, &*failed))] {
+        let directory = tempfile::tempdir().unwrap();
+        let (client, socket) = (Client::new(directory.path()), directory.path().join("api.sock"));
+        let execute = || client.execute(transfer("bert", 1), |_| {});
+        assert_eq!(execute().await.unwrap_err().effect(), Effect::None);
+        let listener = UnixListener::bind(&socket).unwrap();
+        let node = async {
+            for (status, body) in [(202, &*waiting)].into_iter().chain(second) {
+                let mut stream = listener.accept().await.unwrap().0;
+                if second.is_none() {
+                    std::fs::remove_file(&socket).unwrap();
+                }
+                stream.read_u8().await.unwrap();
+                let response = format!("HTTP/1.1 {status} \r\n\r\n{body}");
+                stream.write_all(response.as_bytes()).await.unwrap();
+                stream.shutdown().await.unwrap();
+                stream.read_to_end(&mut Vec::new()).await.unwrap();
+            }
+        };
+        let error = tokio::join!(execute(), node).0.unwrap_err();
+        assert_eq!(error.effect(), Effect::Unknown, "{error:?}");
+        assert!(format!("{error:?}").contains(&id), "{error:?}");
+    }
+}
+
+#[tokio::test]
+async fn backup_warns_if_it_lacks_room_for_all_keys() {
+    let mut cluster = Cluster::start(1).await;
+    cluster.stop(0).await;
+    let (home, disk) = (&cluster.members[0].data_dir, cluster.home("disk").display().to_string());
+    std::fs::write(home.join("idempotency-keys"), "line\n".repeat(1 << 20)).unwrap();
+    let output = run(home, &["backup", "create", "--target", &disk]).await;
+    let said = text(&output.stderr);
+    assert!(output.status.success() && said.contains("only for the newest idempotency"), "{said}");
 }

@@ -8,6 +8,7 @@ pub(super) mod scene;
 pub(crate) mod stored;
 #[cfg(test)]
 mod tests;
+mod top_up;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -18,13 +19,12 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
 use bitcraps_host::api::{
-    CauseCode, Code, Effect, NightRequest, NightState, OperationRequest, PendingNightRequest,
-    RequestError,
+    CauseCode, Code, NightRequest, NightState, OperationRequest, PendingNightRequest, RequestError,
 };
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chat::{LINES, Room};
 use bitcraps_protocol::event::Notice;
-use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use futures_util::{Stream, StreamExt as _};
@@ -37,6 +37,7 @@ pub(super) use self::announcer::say;
 use self::contest::Lobby;
 use self::decide::{Action, Director, Input, Scene, Settings};
 use self::scene::{Bans, Reading};
+use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::game::plan::LOBBY;
 use super::night::{RETRIES, Rematch, execute};
@@ -73,9 +74,7 @@ pub(super) struct Driver<'a> {
     term_announcers: [Announcer; 4],
     received: Tracker,
     is_lobby_logged: bool,
-    has_top_up_failed: bool,
-    /// Whether a top-up may be pending after an error, so that another could pay twice.
-    is_top_up_open: bool,
+    top_ups: TopUpGuard,
 }
 
 impl<'a> Driver<'a> {
@@ -122,8 +121,7 @@ impl<'a> Driver<'a> {
             ],
             received: Tracker::default(),
             is_lobby_logged: false,
-            has_top_up_failed: false,
-            is_top_up_open: false,
+            top_ups: TopUpGuard::default(),
         };
         let wants_lobby = driver.rematch.host.lobby;
         driver.step(if wants_lobby { Input::LobbyChosen } else { Input::Tick }).await?;
@@ -219,7 +217,7 @@ impl<'a> Driver<'a> {
         if link.take_pause(self.table) {
             Box::pin(self.step(Input::HostPaused)).await?;
         }
-        self.is_top_up_open &= self.running.handle().status().waiting_transactions > 0;
+        self.top_ups.on_pending(self.running.handle().status().waiting_transactions);
         let scene = self.read().await.ok_or_else(RequestError::halted)?;
         if self.breaks_off && matches!(input, Input::BreakRequested(_)) {
             self.breaks_announcer.request();
@@ -335,7 +333,7 @@ impl<'a> Driver<'a> {
 
     async fn perform(&mut self, action: Action) {
         let is_top_up = matches!(action, Action::TopUp { .. });
-        if is_top_up && self.is_top_up_open {
+        if is_top_up && self.top_ups.is_blocked() {
             return;
         }
         let table = self.table;
@@ -351,9 +349,7 @@ impl<'a> Driver<'a> {
         // The state may have changed since the scene. The next step decides again.
         if let Err(error) = execute(&self.client, operation).await {
             tracing::debug!(%error, "an action of the host's program was rejected");
-            if is_top_up && error.downcast_ref().map(ClientError::effect) == Some(Effect::Unknown) {
-                self.is_top_up_open = true;
-            } else if is_top_up && !std::mem::replace(&mut self.has_top_up_failed, true) {
+            if is_top_up && self.top_ups.on_error(&error) {
                 let cause = sentence(&error);
                 aside(&format!("warning: a player lacks equal chips until you can pay: {cause}"));
             }
