@@ -251,12 +251,15 @@ impl Service {
         call: Call<'_>,
         timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        self.try_respond(reader, request, call, pin!(timeout)).await.unwrap_or_else(|mut error| {
-            if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
-                error.cause = halt.cause.into();
-            }
-            super::history::name_outage(&self.handle, error).into()
-        })
+        let result = self.try_respond(reader, request, call, pin!(timeout)).await;
+        result.unwrap_or_else(|error| self.error_response(error))
+    }
+
+    fn error_response(&self, mut error: RequestError) -> Answer {
+        if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
+            error.cause = halt.cause.into();
+        }
+        super::history::name_outage(&self.handle, error).into()
     }
 
     async fn try_respond(

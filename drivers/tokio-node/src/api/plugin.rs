@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::api::{ApiRequest, ApiResponse, Call, Caller, Guest, IdempotencyKey, Service};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// The pause after a response, as a multiple of the time that the request took.
@@ -28,16 +28,22 @@ impl ThrottledPlugin {
     pub(super) async fn answer(
         &self,
         service: &Service,
-        request: ApiRequest,
+        mut request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
         wait: Duration,
     ) -> ApiResponse {
-        let mut due = self.due.lock().await;
-        sleep_until(*due).await;
-        let started = Instant::now();
-        *due = started + MIN_PAUSE;
         let call = Call::new(Caller::Plugin(&self.guest), body).key(key);
+        if matches!(request, ApiRequest::Consistent(..)) {
+            // Waiting for a block costs nothing, and must not hold up the plugin's bets.
+            drop(self.take_turn().await);
+            request = match service.await_demand(request, call.caller, sleep(wait)).await {
+                Ok(request) => request,
+                Err(answer) => return answer.into(),
+            };
+        }
+        let mut due = self.take_turn().await;
+        let started = Instant::now();
         if request.is_mostly_idle() {
             drop(due);
             return service.serve(request, call, sleep(wait)).await;
@@ -47,5 +53,12 @@ impl ThrottledPlugin {
         let answer = service.serve(request, call, sleep(wait)).await;
         *due = Instant::now() + (PAUSE_FACTOR * started.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE);
         answer
+    }
+
+    async fn take_turn(&self) -> MutexGuard<'_, Instant> {
+        let mut due = self.due.lock().await;
+        sleep_until(*due).await;
+        *due = Instant::now() + MIN_PAUSE;
+        due
     }
 }

@@ -197,7 +197,16 @@ async fn plugin_is_limited_by_its_rights_and_budget() {
     let transfer = OperationRequest::Transfer { to, amount: 1 };
     assert_eq!(code(player.submit(transfer, true).await), Some(Code::Forbidden));
 
-    player.execute(sit, |_| {}).await.unwrap();
+    let waiting = player.with_consistency(Consistency::at_least(u64::MAX));
+    let play = async {
+        player.table(table).await.unwrap();
+        player.execute(sit, |_| {}).await.unwrap();
+    };
+    tokio::select! {
+        biased;
+        read = waiting.tables() => panic!("a waiting read held up the plugin: {read:?}"),
+        () = play => {}
+    }
     let begun = player.seat(table, None).await.unwrap();
     let begun = begun.balance + begun.on_table;
     // All at once, they are still not more than the budget.

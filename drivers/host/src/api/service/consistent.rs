@@ -42,6 +42,21 @@ impl Turns {
 }
 
 impl Service {
+    /// Waits for the block that a read demands, and returns an equivalent request that does not
+    /// wait. A driver that handles a caller's requests in turn calls this before it takes one.
+    #[doc(hidden)]
+    pub async fn await_demand(
+        &self,
+        request: ApiRequest,
+        caller: Caller<'_>,
+        timeout: impl Future<Output = ()> + Send,
+    ) -> Result<ApiRequest, Answer> {
+        let ApiRequest::Consistent(read, demand) = request else { return Ok(request) };
+        let reached = self.reach(&read, demand, caller, pin!(timeout)).await;
+        let least = reached.map_err(|error| self.error_response(error))?;
+        Ok(ApiRequest::Consistent(read, Consistency::at_least(least.0)))
+    }
+
     /// Responds from one block that meets `demand`, or fails.
     pub(super) async fn read_consistently(
         &self,
@@ -51,16 +66,7 @@ impl Service {
         caller: Caller<'_>,
         mut timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
-        self.admit_demand(&request, demand, caller)?;
-        // First, because a node that is behind may not know its own account yet.
-        let mut least = Height(demand.min_height.unwrap_or(0));
-        let reached = within(timeout.as_mut(), reader.wait_for(least)).await;
-        reached.ok_or_else(|| behind(self.handle.status().height, least))??;
-        if demand.fresh {
-            let begin = || barrier::begin(&self.handle, &self.hub, &self.submitter);
-            let passed = within(timeout.as_mut(), self.barriers.pass(begin)).await;
-            least = least.max(passed.ok_or_else(unconfirmed)??);
-        }
+        let least = self.reach(&request, demand, caller, timeout.as_mut()).await?;
         let _turn = within(timeout.as_mut(), self.turns.take()).await.ok_or_else(crowded)?;
         for _ in 0..ATTEMPTS {
             let result = self.dispatch(reader, request.clone(), &[], None, timeout.as_mut()).await;
@@ -79,6 +85,27 @@ impl Service {
         }
         let message = "new blocks kept arriving between the parts of this read: try again";
         Err(RequestError::new(Code::Busy, CauseCode::OUTDATED_REQUEST, message))
+    }
+
+    /// Waits for a block that meets `demand`, and returns its height.
+    async fn reach(
+        &self,
+        request: &ApiRequest,
+        demand: Consistency,
+        caller: Caller<'_>,
+        mut timeout: Timeout<'_>,
+    ) -> Result<Height, RequestError> {
+        self.admit_demand(request, demand, caller)?;
+        // First, because a node that is behind may not know its own account yet.
+        let mut least = Height(demand.min_height.unwrap_or(0));
+        let reached = within(timeout.as_mut(), self.reader().wait_for(least)).await;
+        reached.ok_or_else(|| behind(self.handle.status().height, least))??;
+        if demand.fresh {
+            let begin = || barrier::begin(&self.handle, &self.hub, &self.submitter);
+            let passed = within(timeout.as_mut(), self.barriers.pass(begin)).await;
+            least = least.max(passed.ok_or_else(unconfirmed)??);
+        }
+        Ok(least)
     }
 
     fn admit_demand(
