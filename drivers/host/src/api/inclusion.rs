@@ -65,18 +65,19 @@ pub(super) async fn tip(handle: &Handle) -> Result<Height, RequestError> {
 }
 
 /// Returns the block in which the history has a transaction, and the table that it opened.
+/// Instead of waiting for the blocks up to `needed`, it fails with an error that [`is_indexing`].
 pub(super) async fn locate(
     handle: &Handle,
     id: TransactionId,
+    needed: Height,
 ) -> Result<Option<(Height, Option<TableId>)>, RequestError> {
     let Some(history) = handle.history() else { return Ok(None) };
     let tip = tip(handle).await?;
-    history.catch_up(tip.0).await;
     spawn_blocking(move || {
         let indexed = history.facts()?.map_or(0, |facts| facts.height);
         // After a restore, the index is ahead until the first new block.
         let found = history.locate(id)?.filter(|(height, _)| *height <= tip);
-        if found.is_none() && indexed < tip.0 {
+        if found.is_none() && indexed < needed.min(tip).0 {
             let message = "the node is still indexing its blocks: retry in a second";
             return Err(RequestError::new(Code::Busy, CauseCode::UNKNOWN_TRANSACTION, message));
         }
@@ -85,13 +86,27 @@ pub(super) async fn locate(
     .await
 }
 
+pub(super) fn is_indexing(error: &RequestError) -> bool {
+    error.code == Code::Busy && error.cause.is(CauseCode::UNKNOWN_TRANSACTION)
+}
+
+/// Waits for the history to index the latest block, for up to 15 seconds.
+pub(super) async fn await_index(handle: &Handle) {
+    if let Some(history) = handle.history()
+        && let Ok(tip) = tip(handle).await
+    {
+        history.catch_up(tip.0).await;
+    }
+}
+
 /// Tells the hub of a transaction that it does not track, if a stored block has it.
 pub(super) async fn recall(
     handle: &Handle,
     hub: &StdArc<Hub>,
     id: TransactionId,
 ) -> Result<(), RequestError> {
-    if let Some((height, table)) = locate(handle, id).await?
+    await_index(handle).await;
+    if let Some((height, table)) = locate(handle, id, Height(0)).await?
         && let Search::Found(_, signed) = in_block(handle, id, height).await?
         && let Ok(transaction) = signed.read()
     {

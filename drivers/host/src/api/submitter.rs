@@ -22,7 +22,7 @@ use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey};
 use super::purse::Reserved;
 use super::reads::barrier::pending_roll;
 use super::route::WAIT;
-use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError};
+use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError, inclusion};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -33,6 +33,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The submission queue of one node. Dropping it stops its thread.
 pub(super) struct Submitter {
+    handle: Handle,
     jobs: SyncSender<Job>,
     thread: Option<JoinHandle<()>>,
     stop: StdArc<AtomicBool>,
@@ -73,12 +74,13 @@ impl Submitter {
         let (jobs, queue) = sync_channel(QUEUE);
         let stop = StdArc::new(AtomicBool::new(false));
         let keys = Deduplicator::new(handle.clone(), hub.clone(), data_dir);
-        let (worker, stopped) = (Worker { handle, hub, keys, in_flight: Vec::new() }, stop.clone());
+        let worker = Worker { handle: handle.clone(), hub, keys, in_flight: Vec::new() };
+        let stopped = stop.clone();
         let thread = thread::Builder::new().name("bitcraps-submit".into());
         let thread = thread.spawn(move || worker.run(&queue, &stopped)).inspect_err(|error| {
             tracing::error!(%error, "the API cannot submit transactions; raise the thread limit and restart");
         });
-        Self { jobs, thread: thread.ok(), stop, locked: Mutex::default() }
+        Self { handle, jobs, thread: thread.ok(), stop, locked: Mutex::default() }
     }
 
     /// Submits the result of `prepare`, unless `key` already has a transaction. `prepare` is not
@@ -92,10 +94,12 @@ impl Submitter {
         let mut earlier = None;
         if let Some(request) = &key {
             _lock = self.lock_key(&request.key).await;
-            let resumed = self.enqueue(|reply| Job::Resume(request.clone(), reply));
-            // The key may have a transaction.
-            let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
-            match resumed.await.map_err(|_| RequestError::halted())?? {
+            let mut resumed = self.resume(request).await;
+            if resumed.as_ref().is_err_and(inclusion::is_indexing) {
+                inclusion::await_index(&self.handle).await;
+                resumed = self.resume(request).await;
+            }
+            match resumed? {
                 Resumed::Accepted(accepted) => return Ok(accepted),
                 Resumed::Free => {}
                 Resumed::NeedsBudget(id) => earlier = Some(id),
@@ -109,6 +113,13 @@ impl Submitter {
             Some(id) if error.id().is_none() => error.with_effect(Effect::Unknown, Some(id)),
             Some(_) | None => error,
         })
+    }
+
+    async fn resume(&self, request: &KeyedRequest) -> Result<Resumed, RequestError> {
+        let resumed = self.enqueue(|reply| Job::Resume(request.clone(), reply));
+        // The key may have a transaction.
+        let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
+        resumed.await.map_err(|_| RequestError::halted())?
     }
 
     /// Queues an operation before it returns, so that dropping the future cannot stop it.

@@ -58,7 +58,7 @@ pub(super) async fn confirm(
     match inclusion::in_block(handle, id, height).await? {
         Search::Found(..) => Ok(Fate::Included(height, None)),
         Search::Absent => Ok(Fate::Absent),
-        Search::Incomplete => indexed_or(handle, id, Fate::Unknown).await,
+        Search::Incomplete => indexed_or(handle, id, height, Fate::Unknown).await,
     }
 }
 
@@ -78,17 +78,22 @@ pub(super) async fn search(
     match inclusion::search(handle, after, tip.min(wanted.expires), passes_nonce).await? {
         Search::Found(height, first) if first.id() == id => Ok(Fate::Included(height, None)),
         // After a restore, it can be in a block below `after`.
-        Search::Found(..) | Search::Absent => indexed_or(handle, id, Fate::Absent).await,
-        Search::Incomplete => indexed_or(handle, id, Fate::Unknown).await,
+        Search::Found(..) | Search::Absent => indexed_or(handle, id, after, Fate::Absent).await,
+        Search::Incomplete => {
+            // Only blocks up to a snapshot can be missing.
+            let missing = handle.status().snapshot.unwrap_or(tip);
+            indexed_or(handle, id, missing, Fate::Unknown).await
+        }
     }
 }
 
-/// Asks the history, which outlasts pruned blocks.
+/// Asks the history, which outlasts pruned blocks. It never waits, because all submissions would.
 async fn indexed_or(
     handle: &Handle,
     id: TransactionId,
+    needed: Height,
     otherwise: Fate,
 ) -> Result<Fate, RequestError> {
-    let found = inclusion::locate(handle, id).await?;
+    let found = inclusion::locate(handle, id, needed).await?;
     Ok(found.map_or(otherwise, |(height, table)| Fate::Included(height, table)))
 }
