@@ -18,9 +18,10 @@ use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::node::{LightNode, Node};
 use futures_channel::oneshot;
 
+use super::budget::Budget;
 use crate::api::route::WAIT;
 use crate::api::submitter::Submitter;
-use crate::api::{CauseCode, Code, Hub, Outcome, RequestError, ask};
+use crate::api::{Cause, CauseCode, Code, Hub, Outcome, RequestError, ask, latest_account};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -32,6 +33,7 @@ type Attempt = Pin<Box<dyn Future<Output = Result<Option<Height>, RequestError>>
 pub(in crate::api) struct Barriers {
     state: Mutex<State>,
     waiters: StdArc<Waiters>,
+    budget: StdArc<Mutex<Budget>>,
 }
 
 #[derive(Default)]
@@ -62,6 +64,32 @@ impl Barriers {
             }
             let _ = woken.await;
         }
+    }
+
+    /// Starts an attempt: a barrier, or the wait until the budget allows one.
+    pub(in crate::api) fn begin(
+        &self,
+        handle: &Handle,
+        hub: &StdArc<Hub>,
+        submitter: &Submitter,
+    ) -> Attempt {
+        if lock(&self.budget).try_spend(Instant::now()) {
+            return submit(handle, hub, submitter);
+        }
+        let (handle, budget) = (handle.clone(), self.budget.clone());
+        Box::pin(async move {
+            let peer = handle.status().peer;
+            let (_, account) = latest_account(&handle, peer).await.map_err(explain)?;
+            let balance = account.ok_or_else(|| needs_chip(CauseCode::NO_ACCOUNT))?.balance;
+            lock(&budget).set_balance(Instant::now(), balance);
+            // `wake` has this polled every second.
+            poll_fn(|_| {
+                let (budget, now) = (lock(&budget), Instant::now());
+                let is_due = budget.has_room(now) || !budget.knows_balance(now);
+                if is_due { Poll::Ready(Ok(None)) } else { Poll::Pending }
+            })
+            .await
+        })
     }
 
     /// Makes all waiting requests check again, and forgets the cancelled ones.
@@ -101,7 +129,7 @@ impl Wake for Waiters {
 }
 
 /// Submits a barrier, and follows it to its block.
-pub(in crate::api) fn begin(handle: &Handle, hub: &StdArc<Hub>, submitter: &Submitter) -> Attempt {
+fn submit(handle: &Handle, hub: &StdArc<Hub>, submitter: &Submitter) -> Attempt {
     let (handle, hub, before, begun) =
         (handle.clone(), hub.clone(), handle.status(), Instant::now());
     let accepted = operation(before.peer).map(|operation| submitter.submit_barrier(operation));
@@ -153,12 +181,16 @@ fn explain(error: RequestError) -> RequestError {
         return RequestError::halted();
     }
     if error.cause.is(CauseCode::NO_ACCOUNT) || error.cause.is(CauseCode::INSUFFICIENT_FUNDS) {
-        let message = "a fresh read needs one chip in this node's account, which it does not \
-                       spend: get a chip, or ask for a minimum height instead";
-        return RequestError::new(Code::Refused, error.cause, message);
+        return needs_chip(error.cause);
     }
     let message = format!("the network did not confirm a fresh read: {}", error.message);
     RequestError::new(Code::Busy, error.cause, message)
+}
+
+fn needs_chip(cause: impl Into<Cause>) -> RequestError {
+    let message = "a fresh read needs one chip in this node's account, which it does not \
+                   spend: get a chip, or ask for a minimum height instead";
+    RequestError::new(Code::Refused, cause, message)
 }
 
 #[cfg(test)]

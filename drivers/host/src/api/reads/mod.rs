@@ -4,6 +4,7 @@
 //! node's final blocks, and `Barriers` finds a height that covers every write before a fresh read.
 
 pub(super) mod barrier;
+mod budget;
 pub(super) mod progress;
 pub(super) mod reader;
 

@@ -10,7 +10,6 @@ use futures_channel::oneshot;
 
 use super::{Answer, ApiRequest, Caller, CauseCode, Code, Reader, RequestError, Service, Timeout};
 use crate::api::Consistency;
-use crate::api::reads::barrier;
 use crate::api::request::Permission;
 use crate::api::route::no_path;
 use crate::sys::sync::{Mutex, lock};
@@ -101,7 +100,7 @@ impl Service {
         let reached = within(timeout.as_mut(), self.reader().wait_for(least)).await;
         reached.ok_or_else(|| behind(self.handle.status().height, least))??;
         if demand.fresh {
-            let begin = || barrier::begin(&self.handle, &self.hub, &self.submitter);
+            let begin = || self.barriers.begin(&self.handle, &self.hub, &self.submitter);
             let passed = within(timeout.as_mut(), self.barriers.pass(begin)).await;
             least = least.max(passed.ok_or_else(unconfirmed)??);
         }
