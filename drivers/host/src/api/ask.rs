@@ -61,7 +61,7 @@ pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandI
 }
 
 /// Returns a callback and a future of its argument, which fails if the callback is dropped.
-fn callback<T>() -> (impl FnOnce(T), impl Future<Output = Result<T, RequestError>>) {
+pub(super) fn callback<T>() -> (impl FnOnce(T), impl Future<Output = Result<T, RequestError>>) {
     let (sender, receiver) = oneshot::channel();
     // Sending fails only if the request was cancelled.
     (move |value| drop(sender.send(value)), async {

@@ -43,7 +43,8 @@ struct LifeWatchers {
 #[derive(Default)]
 struct Tracked {
     outcomes: Outcomes,
-    /// Requests that wait for a change. Cancelled ones are removed when the next one is added.
+    /// Requests that wait for a change, and wake when their sender is dropped. Cancelled ones are
+    /// removed when the next one is added.
     waiting: Vec<oneshot::Sender<()>>,
     /// Whether the node has executed transactions of the latest final block. A jump to a downloaded
     /// state reports a block without any.
@@ -87,10 +88,7 @@ impl Hub {
             known.outcomes.rule_out(*id);
         }
         if known.outcomes.note(notice) {
-            for waiting in known.waiting.drain(..) {
-                // Fails only if the request was cancelled.
-                let _ = waiting.send(());
-            }
+            known.waiting.clear();
         }
         drop(known);
         let cause = match notice {
@@ -108,7 +106,17 @@ impl Hub {
 
     /// Removes a failed transaction so that it can be resubmitted.
     pub(super) fn forget(&self, id: TransactionId) {
-        lock(&self.outcomes).outcomes.forget(id);
+        let mut known = lock(&self.outcomes);
+        known.outcomes.forget(id);
+        known.waiting.clear();
+    }
+
+    /// Records that final blocks exclude a transaction, without publishing an event.
+    pub(super) fn rule_out(&self, id: TransactionId, rejection: Rejection) {
+        let mut known = lock(&self.outcomes);
+        known.outcomes.rule_out(id);
+        known.outcomes.note(&Notice::Failed { id, rejection });
+        known.waiting.clear();
     }
 
     /// Restores an outcome from an earlier notice, without publishing an event.

@@ -18,7 +18,7 @@ use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError};
 use futures_channel::oneshot;
 
-use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey};
+use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey, Stored};
 use super::purse::Reserved;
 use super::reads::barrier::pending_roll;
 use super::route::WAIT;
@@ -65,6 +65,9 @@ enum Job {
         deadline: Instant,
         reply: Reply<Accepted>,
     },
+    Remember(TransactionId, Reply<()>),
+    Find(TransactionId, Reply<Option<Stored>>),
+    Watch(TransactionId),
     BeforeCancel(Reply<()>),
     Barrier(Box<Prepared>, Reply<Accepted>),
 }
@@ -105,11 +108,20 @@ impl Submitter {
                 Resumed::NeedsBudget(id) => earlier = Some(id),
             }
         }
+        let needs_record = key.is_none() && self.handle.status().light;
         let submitted = async {
             let (prepared, deadline) = (Box::new(prepare.await?), Instant::now() + WAIT);
             self.run(|reply| Job::Submit { key, prepared, deadline, reply }).await
         };
-        submitted.await.map_err(|error| match earlier {
+        let result = submitted.await;
+        let sent = result.as_ref().map_or_else(open_id, |accepted| Some(accepted.id));
+        // Before the client learns the id. Play goes on without a disk.
+        if let Some(id) = sent.filter(|_| needs_record)
+            && let Err(error) = self.run(|reply| Job::Remember(id, reply)).await
+        {
+            tracing::warn!(%id, %error, "after a restart, only a full node will find this transaction");
+        }
+        result.map_err(|error| match earlier {
             Some(id) if error.id().is_none() => error.with_effect(Effect::Unknown, Some(id)),
             Some(_) | None => error,
         })
@@ -120,6 +132,16 @@ impl Submitter {
         // The key may have a transaction.
         let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
         resumed.await.map_err(|_| RequestError::halted())?
+    }
+
+    /// Returns a transaction from the store.
+    pub(super) async fn find(&self, id: TransactionId) -> Result<Option<Stored>, RequestError> {
+        self.run(|reply| Job::Find(id, reply)).await
+    }
+
+    /// Has the outcome of a recalled transaction stored. If the queue is full, the next run searches.
+    pub(super) fn watch(&self, id: TransactionId) {
+        let _ = self.enqueue::<()>(|_| Job::Watch(id));
     }
 
     /// Queues an operation before it returns, so that dropping the future cannot stop it.
@@ -246,6 +268,9 @@ impl Worker {
             Job::Barrier(prepared, reply) => self.forward_barrier(prepared, reply).await,
             Job::Resume(_, reply) if reply.is_canceled() => {}
             Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
+            Job::Remember(id, reply) => drop(reply.send(self.keys.remember(id).await)),
+            Job::Find(id, reply) => drop(reply.send(self.keys.find(id))),
+            Job::Watch(id) => self.keys.watch(id),
             Job::BeforeCancel(reply) => drop(reply.send(Ok(()))),
             Job::Submit { deadline, reply, .. } if deadline < Instant::now() => {
                 drop(reply.send(Err(CommandError::MempoolFull.into())));
@@ -290,6 +315,11 @@ impl Worker {
         };
         self.handle.submit_command(Command::Operate(operation), done);
     }
+}
+
+/// Returns the transaction whose outcome `error` leaves open.
+fn open_id(error: &RequestError) -> Option<TransactionId> {
+    error.id().filter(|_| error.effect() != Effect::None)
 }
 
 /// Returns the transaction that the node still tracks after `error`: a refusal by a light node's

@@ -128,12 +128,12 @@ impl Handle {
 
     /// Calls `query` with the node. Light nodes only.
     pub fn query_light(&self, query: impl FnOnce(&LightNode) + Send + 'static) {
-        self.request(Input::QueryLight(Box::new(|node| query(node))));
+        self.request(Input::QueryLight(Box::new(query)));
     }
 
-    /// Calls [`LightNode::note_absent`].
+    /// Has [`LightNode::note_absent`] called at the next submission of this transaction.
     pub(crate) fn note_absent(&self, id: CommandId, height: Height) {
-        self.request(Input::QueryLight(Box::new(move |node| node.note_absent(id, height))));
+        lock(&self.inbox.absent).insert(id, height);
     }
 
     /// Calls `query` with the node. Full nodes only.

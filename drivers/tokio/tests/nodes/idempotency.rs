@@ -135,14 +135,38 @@ async fn a_light_node_finds_an_old_outcome_in_the_blocks_of_its_peer() {
 }
 
 #[tokio::test]
-async fn a_light_node_that_cannot_find_the_outcome_does_not_pay_again() {
+async fn a_refused_key_is_a_new_attempt_after_a_light_node_restarts() {
+    for is_refusal_stored in [true, false] {
+        let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+        assert_eq!(pay(&player, "a", &to, 1500).await, Err(Code::Refused));
+        // This takes its nonce.
+        cluster.members[1].pay(&to).await;
+        cluster.members[0].execute(transfer(&cluster.members[1].address().await, 1000)).await;
+        match is_refusal_stored {
+            true => crash(&mut cluster, 1).await,
+            false => crash_before_outcome(&mut cluster, 1).await,
+        }
+        let paid = pay(&player, "a", &to, 1500).await.unwrap();
+        assert_eq!(pay(&player, "a", &to, 1500).await, Ok(paid));
+        assert_eq!(received(&cluster, &to).await, 501);
+    }
+}
+
+#[tokio::test]
+async fn a_restarted_light_node_proves_a_payment_without_a_key() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
-    cluster.members[1].pay(&to).await;
-    assert_eq!(pay(&player, "a", &to, u64::MAX / 2).await, Err(Code::Refused));
-    // This takes its nonce. The next run cannot tell that the stored refusal was confirmed.
-    cluster.members[1].pay(&to).await;
-    crash(&mut cluster, 1).await;
-    assert_eq!(pay(&player, "a", &to, u64::MAX / 2).await, Err(Code::NotFound));
+    let paid = cluster.members[1].execute(transfer(&to, 100)).await;
+    crash_before_outcome(&mut cluster, 1).await;
+    until("it has a peer", async || player.account(&to).await.ok()).await;
+    assert_eq!(player.transaction(&paid.id, false).await.unwrap(), paid);
+    let unknown = player.transaction(&"ab".repeat(32), false).await.unwrap_err();
+    assert_eq!(unknown.effect(), Effect::Unknown);
+
+    // The proved outcome is stored.
+    cluster.kill(0).await;
+    cluster.stop(1).await;
+    cluster.restart(1).await;
+    assert_eq!(player.transaction(&paid.id, false).await.unwrap(), paid);
 }
 
 #[tokio::test]

@@ -4,11 +4,11 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     Nonce, Operation, Rejection, SignedTransaction, TableId, Transaction, TransactionId,
 };
-use bitcraps_protocol::event::CommandError;
-use bitcraps_protocol::node::Node;
+use bitcraps_protocol::event::{Command, CommandError};
+use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
 
 use crate::api::inclusion::{self, Search};
-use crate::api::{RequestError, ask, latest_account};
+use crate::api::{CauseCode, Effect, RequestError, ask, latest_account};
 use crate::runtime::Handle;
 
 /// The inclusion status of one of a full node's own transactions.
@@ -44,6 +44,32 @@ pub(super) async fn sign(
 pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), RequestError> {
     let (height, account) = latest_account(handle, handle.status().peer).await?;
     Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
+}
+
+/// Submits a stored transaction. If its nonce is used, a light node searches the blocks above
+/// `absent_until` for it.
+pub(super) fn submit(
+    handle: &Handle,
+    signed: SignedTransaction,
+    absent_until: Option<Height>,
+    reply: impl FnOnce(Result<TransactionId, RequestError>) + Send + 'static,
+) {
+    if let Some(height) = absent_until {
+        handle.note_absent(signed.id(), height);
+    }
+    handle.submit_command(Command::Submit(signed), reply);
+}
+
+/// Returns a height up to which no block has a transaction that was signed after the block `after`,
+/// unless the search from there is too long. Above `continued`, the chain may have been replaced.
+pub(super) fn absent_until(after: Height, continued: Height) -> Option<Height> {
+    Some(after.min(continued)).filter(|height| after.0 - height.0 <= EXPIRES_AFTER_BLOCKS)
+}
+
+/// Whether a light node's search has ruled a transaction out. Any other confirmed refusal covers
+/// only the copy that was just sent.
+pub(super) fn proves_absence(error: &RequestError) -> bool {
+    error.effect() == Effect::None && error.cause.is(CauseCode::NONCE_USED)
 }
 
 /// Checks whether the block at `height` still has a transaction.

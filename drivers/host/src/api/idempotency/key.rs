@@ -26,6 +26,13 @@ pub(in crate::api) struct KeyedRequest {
     pub(super) fingerprint: Hash,
 }
 
+impl ScopedKey {
+    /// Returns the key of a transaction that came without one. No plugin has an empty name.
+    pub(super) const fn keyless(id: Hash) -> Self {
+        Self { plugin: Some(String::new()), hash: id }
+    }
+}
+
 impl IdempotencyKey {
     /// The name of the header.
     pub const HEADER: &str = "idempotency-key";

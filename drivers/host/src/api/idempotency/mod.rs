@@ -7,6 +7,7 @@
 
 mod chain;
 mod key;
+mod recall;
 mod store;
 
 use std::collections::BTreeMap;
@@ -16,13 +17,14 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
-use bitcraps_protocol::event::{Command, CommandError, Notice};
+use bitcraps_protocol::event::{CommandError, Notice};
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_store::idempotency_log::FILE;
 
-use self::chain::Fate;
+use self::chain::{Fate, absent_until, proves_absence};
 pub use self::key::IdempotencyKey;
 pub(super) use self::key::{KeyedRequest, ScopedKey};
+pub(super) use self::recall::Stored;
 use self::store::{Change, Doubt, Record, State, Store};
 use super::submitter::{Accepted, Prepared, is_overload, pending_id, roll_of};
 use super::{CauseCode, Code, Effect, Hub, Outcome, RequestError, ask, inclusion};
@@ -97,7 +99,8 @@ impl Deduplicator {
                 Resumed::NeedsBudget(record.id)
             }
             Lookup::Untracked(record, attempt) => {
-                Resumed::Accepted(self.resend(&request.key, record, attempt).await?)
+                let resent = self.resend(&request.key, record, attempt).await?;
+                resent.map_or(Resumed::Free, Resumed::Accepted)
             }
         })
     }
@@ -113,7 +116,7 @@ impl Deduplicator {
             Lookup::Free => None,
             Lookup::Tracked(record) => Some(Ok(record.into())),
             Lookup::Untracked(record, attempt) => {
-                Some(self.resend(&request.key, record, attempt).await)
+                self.resend(&request.key, record, attempt).await.transpose()
             }
         };
         let result = match earlier {
@@ -201,7 +204,7 @@ impl Deduplicator {
         let id = record.id;
         if record.fingerprint != request.fingerprint {
             // A full node keeps no key of a refused request.
-            if self.is_light && was_refused(&record) {
+            if self.is_light && record.was_refused() {
                 return Ok(Lookup::Free);
             }
             let message = format!(
@@ -233,7 +236,7 @@ impl Deduplicator {
     async fn ask_chain(&mut self, key: &ScopedKey, record: Record) -> Result<Lookup, RequestError> {
         let id = record.id;
         let mut may_be_final = false;
-        if let State::Final { height, table, roll } = record.state {
+        if let State::Final { height, table, .. } = record.state {
             let fate = match (record.is_confirmed, self.is_light) {
                 (true, _) => Fate::Included(height, table),
                 (false, true) => Fate::Unknown,
@@ -247,9 +250,7 @@ impl Deduplicator {
                 || is_continued
                 || matches!(fate, Fate::Included(at, _) if at == height)
             {
-                self.restore_dice(&record);
-                self.hub.restore(&Notice::Done { id, height, table });
-                self.hub.expect(id, roll.map(|(table, round, _)| (table, round)));
+                restore_final(&self.hub, &record);
                 return Ok(Lookup::Tracked(record));
             }
         }
@@ -261,7 +262,7 @@ impl Deduplicator {
             // The nonces of an account restart if it is removed and created again.
             return if may_be_final { Err(outcome_unknown(id)) } else { Ok(Lookup::Free) };
         }
-        if self.is_light && is_nonce_used && is_ruled_out(&record) {
+        if self.is_light && is_nonce_used && record.is_ruled_out() {
             return Ok(Lookup::Free);
         }
         if self.is_light || !is_nonce_used {
@@ -285,12 +286,6 @@ impl Deduplicator {
                 self.watched.insert(key.clone(), id);
                 Ok(Lookup::Tracked(record))
             }
-        }
-    }
-
-    fn restore_dice(&self, record: &Record) {
-        if let State::Final { roll: Some((table, round, dice)), .. } = record.state {
-            self.hub.restore(&Notice::Settled { table, round, dice });
         }
     }
 
@@ -329,7 +324,7 @@ impl Deduplicator {
         };
         let key = &request.key;
         self.commit(vec![(key.clone(), Some(record.clone()))])?;
-        let Err(error) = self.send(key, signed).await else { return Ok(record.into()) };
+        let Err(error) = self.send(key, signed, None).await else { return Ok(record.into()) };
         if self.is_light || error.code == Code::Halted {
             return Err(self.conclude(key, record, error));
         }
@@ -343,19 +338,22 @@ impl Deduplicator {
         })
     }
 
-    /// Submits a stored transaction again.
+    /// Submits a stored transaction again. Returns `None` if blocks prove that it cannot execute.
     async fn resend(
         &mut self,
         key: &ScopedKey,
         record: Record,
         Attempt { signed, after, is_nonce_used }: Attempt,
-    ) -> Result<Accepted, RequestError> {
-        let (id, was_refused) = (record.id, is_ruled_out(&record));
+    ) -> Result<Option<Accepted>, RequestError> {
+        let (id, was_refused) = (record.id, record.is_ruled_out());
         if is_nonce_used {
-            return match self.send(key, signed).await {
+            return match self.send(key, signed, absent_until(after, self.continued)).await {
                 Ok(()) => {
-                    self.restore_dice(&record);
-                    Ok(record.into())
+                    restore_dice(&self.hub, &record);
+                    Ok(Some(record.into()))
+                }
+                Err(error) if proves_absence(&error) => {
+                    self.commit(vec![(key.clone(), Some(refused(record)))]).map(|()| None)
                 }
                 Err(error) if error.code == Code::Halted => Err(error.uncertain(Some(id))),
                 Err(error) if is_overload(&error) || pending_id(&error).is_some() => {
@@ -368,7 +366,9 @@ impl Deduplicator {
         let record = Record { state, sent: None, ..record };
         self.commit(vec![(key.clone(), Some(record.clone()))])
             .map_err(|error| error.uncertain(Some(id)))?;
-        let Err(mut error) = self.send(key, signed).await else { return Ok(record.into()) };
+        let Err(mut error) = self.send(key, signed, None).await else {
+            return Ok(Some(record.into()));
+        };
         let is_open = is_overload(&error) || error.cause.is(CauseCode::NONCE_USED);
         // Otherwise a refusal does not rule out the copies that other nodes hold.
         if was_refused {
@@ -398,10 +398,16 @@ impl Deduplicator {
         &mut self,
         key: &ScopedKey,
         signed: SignedTransaction,
+        absent_until: Option<Height>,
     ) -> Result<(), RequestError> {
         let (id, roll) = (signed.id(), signed.read().ok().and_then(|it| roll_of(&it.operation)));
-        self.hub.forget(id);
-        let result = ask::submit(&self.handle, Command::Submit(signed)).await;
+        // A request by its id may be waiting for the same search.
+        if self.hub.outcome(id) != Outcome::Waiting {
+            self.hub.forget(id);
+        }
+        let (reply, result) = ask::callback();
+        chain::submit(&self.handle, signed, absent_until, reply);
+        let result = result.await.unwrap_or_else(|_| Err(CommandError::Halted.into()));
         if result.as_ref().err().is_none_or(|error| pending_id(error).is_some()) {
             self.hub.expect(id, roll);
             self.watched.insert(key.clone(), id);
@@ -436,21 +442,27 @@ impl From<Record> for Accepted {
     }
 }
 
+/// Tells the hub of a stored success.
+fn restore_final(hub: &Hub, record: &Record) {
+    if let State::Final { height, table, roll } = record.state {
+        restore_dice(hub, record);
+        hub.restore(&Notice::Done { id: record.id, height, table });
+        hub.expect(record.id, roll.map(|(table, round, _)| (table, round)));
+    }
+}
+
+fn restore_dice(hub: &Hub, record: &Record) {
+    if let State::Final { roll: Some((table, round, dice)), .. } = record.state {
+        hub.restore(&Notice::Settled { table, round, dice });
+    }
+}
+
 fn refused(mut record: Record) -> Record {
     if let State::Signed { doubt, .. } = &mut record.state {
         *doubt = Some(Doubt::Refused);
         record.is_confirmed = true;
     }
     record
-}
-
-fn was_refused(record: &Record) -> bool {
-    matches!(record.state, State::Signed { doubt: Some(Doubt::Refused), .. })
-}
-
-/// Whether this run has seen its refusal confirmed. Releases up to 0.6.0 stored any refusal.
-fn is_ruled_out(record: &Record) -> bool {
-    record.is_confirmed && was_refused(record)
 }
 
 /// Whether the node's chain has ever been set aside, so that a stored outcome may be of another.

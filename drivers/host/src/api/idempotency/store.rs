@@ -24,6 +24,8 @@ const SWEEP_INTERVAL_MS: u64 = 60_000;
 /// The most keys of the owner, and of each plugin. None is evicted early: new ones are refused.
 const OWNER_KEYS: usize = 100_000;
 const PLUGIN_KEYS: usize = 20_000;
+/// The most transactions without a key. The oldest is evicted.
+const KEYLESS: usize = 4096;
 /// Lines beyond two for each key at which the log is rewritten.
 const SLACK_LINES: usize = 256;
 
@@ -49,7 +51,8 @@ pub(super) struct Record {
     /// The transaction and `after` of a final record. The log has them in the preceding change.
     #[serde(skip)]
     pub(super) sent: Option<(Box<SignedTransaction>, Height)>,
-    /// Whether this run of the node has seen the transaction in a final block, or ruled out.
+    /// Whether this run of the node has seen the transaction in a final block, or any run has seen
+    /// it ruled out. The log marks the latter by repeating the change, which 0.6.0 can read.
     #[serde(skip)]
     pub(super) is_confirmed: bool,
 }
@@ -91,6 +94,15 @@ impl Record {
                 self.sent.clone().map(|(transaction, after)| (*transaction, after))
             }
         }
+    }
+
+    pub(super) const fn was_refused(&self) -> bool {
+        matches!(self.state, State::Signed { doubt: Some(Doubt::Refused), .. })
+    }
+
+    /// Whether its refusal is confirmed. Releases up to 0.6.0 stored any refusal.
+    pub(super) const fn is_ruled_out(&self) -> bool {
+        self.is_confirmed && self.was_refused()
     }
 
     /// Returns the changes that recreate this record.
@@ -170,7 +182,7 @@ impl Store {
         self.scopes.get(&key.plugin)?.get(&key.hash)
     }
 
-    fn iter(&self) -> impl Iterator<Item = (ScopedKey, &Record)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (ScopedKey, &Record)> {
         self.scopes.iter().flat_map(|(plugin, records)| {
             records.iter().map(|(hash, it)| (ScopedKey { plugin: plugin.clone(), hash: *hash }, it))
         })
@@ -178,6 +190,19 @@ impl Store {
 
     pub(super) fn has_transaction(&self, id: TransactionId) -> bool {
         self.scopes.values().flat_map(BTreeMap::values).any(|record| record.id == id)
+    }
+
+    pub(super) fn find(&self, id: TransactionId) -> Option<(ScopedKey, &Record)> {
+        self.iter().find(|(_, record)| record.id == id)
+    }
+
+    /// Stores a transaction that came without a key.
+    pub(super) fn add_keyless(&mut self, record: Record) -> io::Result<()> {
+        let key = ScopedKey::keyless(record.id);
+        let full = self.scopes.get(&key.plugin).filter(|records| records.len() >= KEYLESS);
+        let oldest = full.and_then(|records| records.values().min_by_key(|it| it.created_ms));
+        let evicted = oldest.map(|it| (ScopedKey::keyless(it.id), None));
+        self.commit(evicted.into_iter().chain([(key, Some(record))]).collect())
     }
 
     pub(super) fn has_room_for(&self, key: &ScopedKey) -> bool {
@@ -277,6 +302,10 @@ impl Store {
 }
 
 fn encode_line(changes: &[Change]) -> String {
+    let copies =
+        |change: &Change| 1 + usize::from(change.1.as_ref().is_some_and(Record::is_ruled_out));
+    let changes: Vec<_> =
+        changes.iter().flat_map(|it| std::iter::repeat_n(it, copies(it))).collect();
     let bytes = encode(&changes);
     format!("{} {}\n", checksum(&bytes), hex(&bytes))
 }
@@ -284,7 +313,15 @@ fn encode_line(changes: &[Change]) -> String {
 fn decode_line(line: &[u8]) -> Option<Vec<Change>> {
     let (sum, payload) = std::str::from_utf8(line).ok()?.trim_end().split_once(' ')?;
     let bytes = unhex(payload).filter(|bytes| checksum(bytes) == sum)?;
-    decode(&bytes, bytes.len()).ok()
+    let mut changes: Vec<Change> = decode(&bytes, bytes.len()).ok()?;
+    changes.dedup_by(|next, first| {
+        let is_repeated = next == first;
+        if let Some(record) = first.1.as_mut().filter(|_| is_repeated) {
+            record.is_confirmed = record.was_refused();
+        }
+        is_repeated
+    });
+    Some(changes)
 }
 
 fn checksum(bytes: &[u8]) -> String {
@@ -415,6 +452,35 @@ mod tests {
         let read = Store::open(&path).unwrap().get(&key).unwrap().clone();
         assert_eq!(read.transaction(), signed.unwrap().transaction());
         assert_eq!((read.state, read.is_confirmed), (done.state, false));
+    }
+
+    #[test]
+    fn refusal_is_read_as_confirmed_only_if_it_was() {
+        let [(key, signed), ..] = golden_changes();
+        let refused = super::super::refused(signed.unwrap());
+        for is_confirmed in [false, true] {
+            let changes = Record { is_confirmed, ..refused.clone() }.changes(&key);
+            assert_eq!(decode_line(encode_line(&changes).as_bytes()), Some(changes));
+        }
+    }
+
+    #[test]
+    fn transaction_without_a_key_evicts_only_the_oldest_of_its_kind() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut store = Store::open(&directory.path().join("keys")).unwrap();
+        let keyed = change(None, 0, State::Cancelled);
+        let record = |number: usize| {
+            let created_ms = 100 + number as u64;
+            Record {
+                created_ms,
+                id: Hash::of("bitcraps test", &created_ms),
+                ..keyed.1.clone().unwrap()
+            }
+        };
+        let keyless = (0..KEYLESS).map(record).map(|it| (ScopedKey::keyless(it.id), Some(it)));
+        store.apply(keyless.chain([keyed.clone()]).collect());
+        store.add_keyless(record(KEYLESS)).unwrap();
+        assert_eq!((store.iter().count(), store.find(record(0).id)), (KEYLESS + 1, None));
     }
 
     #[test]

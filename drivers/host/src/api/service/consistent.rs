@@ -136,7 +136,10 @@ impl Service {
 }
 
 /// Returns the result of `work`, unless `timeout` completes first.
-async fn within<T>(mut timeout: Timeout<'_>, work: impl Future<Output = T>) -> Option<T> {
+pub(super) async fn within<T>(
+    mut timeout: Timeout<'_>,
+    work: impl Future<Output = T>,
+) -> Option<T> {
     let mut work = pin!(work);
     poll_fn(|context| match work.as_mut().poll(context) {
         Poll::Ready(result) => Poll::Ready(Some(result)),

@@ -17,8 +17,7 @@ use crate::api::route::{OPENAPI, no_path};
 use crate::api::stream::Snapshot;
 use crate::api::{
     self, Answer, ApiRequest, CauseCode, ChatView, Code, EventId, EventStream, Follow,
-    GroupRenewal, IdempotencyKey, Lines, Outcome, RequestError, SnapshotView, ask, inclusion,
-    light,
+    GroupRenewal, IdempotencyKey, Lines, RequestError, SnapshotView, ask, light,
 };
 
 impl Service {
@@ -114,13 +113,7 @@ impl Service {
                 Answer::of(&spawn_blocking(move || api::fill_blocks(frame, records)).await?)
             }
             ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
-            ApiRequest::Transaction { id, wait } => {
-                if self.hub.outcome(id) == Outcome::Unknown {
-                    // Without the history, the transaction stays unknown.
-                    let _ = inclusion::recall(handle, &self.hub, id).await;
-                }
-                self.transaction(id, wait, timeout).await?
-            }
+            ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
             ApiRequest::Say => {
                 let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
@@ -205,7 +198,7 @@ impl Service {
             ApiRequest::Supply => return Err(light::refuses("add up all chips")),
             ApiRequest::Tables => Answer::of(&light::tables(reader).await?),
             ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
-            ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
             ApiRequest::Say => {
                 let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;

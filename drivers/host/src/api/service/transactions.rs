@@ -1,14 +1,18 @@
 //! Reports the outcomes of transactions, and cancels pending ones.
 
+use std::future::pending;
+use std::pin::pin;
+
 use bitcraps_api::seat;
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node};
 
+use super::consistent::within;
 use super::{Answer, CauseCode, Code, Outcome, RequestError, Service, Timeout};
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
-use crate::api::{Effect, PlayedView, RolledView, TransactionView, ask, light};
+use crate::api::{Effect, PlayedView, RolledView, TransactionView, ask, inclusion, light};
 
 impl Service {
     /// Cancels this node's pending transactions and waits for their outcomes. Some may still be
@@ -49,6 +53,35 @@ impl Service {
         Ok(views)
     }
 
+    /// Like [`transaction`](Self::transaction), but also finds those of earlier runs.
+    pub(super) async fn look_up(
+        &self,
+        id: TransactionId,
+        wait: bool,
+        mut timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        // After an error, the outcome stays unknown.
+        let has_time = self.hub.outcome(id) != Outcome::Unknown
+            || within(timeout.as_mut(), Box::pin(self.recall(id))).await.is_some();
+        self.transaction(id, wait && has_time, timeout).await
+    }
+
+    async fn recall(&self, id: TransactionId) -> Result<(), RequestError> {
+        if !self.is_light {
+            // A stored transaction can be found without the history.
+            let _ = inclusion::recall(&self.handle, &self.hub, id).await;
+        }
+        if self.hub.outcome(id) == Outcome::Unknown {
+            let Some(stored) = self.submitter.find(id).await? else { return Ok(()) };
+            stored.recall(&self.handle, &self.hub).await?;
+        }
+        self.submitter.watch(id);
+        if self.is_light {
+            self.hub.settled(id, pin!(pending())).await;
+        }
+        Ok(())
+    }
+
     pub(super) async fn transaction(
         &self,
         id: TransactionId,
@@ -57,11 +90,15 @@ impl Service {
     ) -> Result<Answer, RequestError> {
         let outcome = self.outcome(id, wait, timeout).await;
         if outcome == Outcome::Unknown {
-            let message = if self.is_light {
-                "this light node does not know the transaction: ask a full node"
+            let next = if self.is_light {
+                "ask again later, or ask a full node"
             } else {
-                "this node does not find the transaction, but other nodes may hold it"
+                "ask again later"
             };
+            let message = format!(
+                "this node does not know the outcome; the transaction may have taken effect, \
+                 or may still: {next}"
+            );
             let error = RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message);
             return Err(error.uncertain(Some(id)));
         }
@@ -78,12 +115,22 @@ impl Service {
     }
 
     /// Builds the response for a transaction, with status 202 while it has no outcome.
-    pub(super) async fn transaction_response(&self, id: TransactionId, outcome: Outcome) -> Answer {
+    pub(super) async fn transaction_response(
+        &self,
+        id: TransactionId,
+        mut outcome: Outcome,
+    ) -> Answer {
         let status = if outcome == Outcome::Waiting { 202 } else { 200 };
         let roll = match outcome {
             Outcome::Final { .. } => self.rolled(id).await,
             Outcome::Unknown | Outcome::Waiting | Outcome::Failed { .. } => None,
         };
+        let is_displaced = self.hub.effect(id) == Some(Effect::None)
+            && self.hub.cause(id).is_some_and(|cause| cause.is(CauseCode::NONCE_USED));
+        // The chain's own reason leaves open which transaction has used the nonce.
+        if is_displaced && let Outcome::Failed { reason } = &mut outcome {
+            *reason = "it has had no effect, because another transaction has replaced it".into();
+        }
         let transaction = TransactionView::of(id, outcome, &self.handle.status().waiting_for);
         let mut view = PlayedView::new(transaction, roll);
         view.cause = self.hub.cause(id);

@@ -62,7 +62,7 @@ pub type LightReply = Box<dyn FnOnce(Result<CommandId, SubmitError>) + Send>;
 pub type NodeQuery = Box<dyn FnOnce(&Node) + Send>;
 
 /// A query that runs on a light node's thread.
-pub type LightNodeQuery = Box<dyn FnOnce(&mut LightNode) + Send>;
+pub type LightNodeQuery = Box<dyn FnOnce(&LightNode) + Send>;
 
 /// The callback for the result of a proof request.
 pub type ProofReply = Box<dyn FnOnce(Result<Proven, QueryError>) + Send>;
@@ -157,6 +157,8 @@ pub(crate) struct Shared {
     pub(crate) is_isolated: Mutex<bool>,
     /// The refused transaction while its [`LightReply`] runs, whose released type has no room for it.
     pub(crate) refused: Mutex<Option<(CommandId, bitcraps_api::Effect)>>,
+    /// The arguments of [`LightNode::note_absent`] for queued submissions, for the same reason.
+    pub(crate) absent: Mutex<BTreeMap<CommandId, Height>>,
 }
 
 #[derive(Default)]

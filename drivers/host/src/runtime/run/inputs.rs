@@ -11,6 +11,7 @@ use super::Loop;
 use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
 use crate::runtime::host::Exit;
 use crate::runtime::inbox::{Input, LightReply, LinkUp, ProofReply, Reply};
+use crate::sys::sync::lock;
 
 /// The maximum number of observers. Further ones are dropped.
 const MAX_OBSERVERS: usize = 256;
@@ -119,8 +120,15 @@ impl Loop {
     fn submit_light(&mut self, command: Command, reply: LightReply) -> Result<(), Exit> {
         let now = self.clock.now();
         let Some(node) = self.machine.light() else { return Ok(()) };
+        let absent = match &command {
+            Command::Submit(signed) => lock(&self.shared.absent).remove_entry(&signed.id()),
+            _ => None,
+        };
         match node.submit(now, command) {
             Ok(submission) => {
+                if let Some((id, height)) = absent {
+                    node.note_absent(id, height);
+                }
                 self.submit_replies.insert(submission, reply);
             }
             Err(refusal) => {
