@@ -84,6 +84,27 @@ impl StallView {
     }
 }
 
+/// A node's own transactions that may have taken effect, or may still.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct UndecidedView {
+    /// Their number.
+    pub count: u64,
+    /// The id of the oldest.
+    pub oldest: String,
+    /// When the oldest was submitted, in Unix milliseconds.
+    pub since_ms: u64,
+}
+
+impl UndecidedView {
+    /// Creates a view.
+    #[doc(hidden)]
+    pub const fn new(count: u64, oldest: String, since_ms: u64) -> Self {
+        Self { count, oldest, since_ms }
+    }
+}
+
 impl DiceWaitView {
     /// Converts the core's description of the wait to its JSON form.
     pub fn of(wait: &DiceWait) -> Self {

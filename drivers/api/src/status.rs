@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bluetooth::BluetoothView;
 use crate::change::MarkView;
-use crate::diagnosis::{DiceWaitView, StallView, TimeAheadView};
+use crate::diagnosis::{DiceWaitView, StallView, TimeAheadView, UndecidedView};
 use crate::gateway::IrohEndpoint;
 use crate::life::LifeView;
 use crate::trust::TrustView;
@@ -108,6 +108,9 @@ pub struct ConditionView {
     /// The state of the radio, if the node uses Bluetooth.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bluetooth: Option<BluetoothView>,
+    /// This node's transactions whose outcome it does not know yet, if there are any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undecided: Option<UndecidedView>,
 }
 
 /// The route of a link over iroh.
@@ -423,6 +426,7 @@ impl ConditionView {
             stall: None,
             block_time_ahead: None,
             bluetooth: None,
+            undecided: None,
         }
     }
 

@@ -14,8 +14,12 @@ use futures_channel::{mpsc, oneshot};
 
 use super::answer::json_line;
 use super::events::Events;
-use super::{Cause, CauseCode, Code, Effect, LifeView, Outcome, Outcomes, RequestError};
+use super::undecided::Undecided;
+use super::{
+    Cause, CauseCode, Code, Effect, LifeView, Outcome, Outcomes, RequestError, UndecidedView,
+};
 use crate::runtime::HaltCell;
+use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The number of lifecycle states by which a reader may lag before it is dropped.
@@ -43,6 +47,7 @@ struct LifeWatchers {
 #[derive(Default)]
 struct Tracked {
     outcomes: Outcomes,
+    undecided: Undecided,
     /// Requests that wait for a change, and wake when their sender is dropped. Cancelled ones are
     /// removed when the next one is added.
     waiting: Vec<oneshot::Sender<()>>,
@@ -87,7 +92,7 @@ impl Hub {
             // The node has seen the transaction that used the nonce.
             known.outcomes.rule_out(*id);
         }
-        if known.outcomes.note(notice) {
+        if known.note(notice) {
             known.waiting.clear();
         }
         drop(known);
@@ -101,7 +106,24 @@ impl Hub {
 
     /// Starts tracking an accepted transaction and the roll that it requests, if any.
     pub(crate) fn expect(&self, id: TransactionId, roll: Option<(TableId, Round)>) {
+        self.add_undecided(id, unix_ms());
         lock(&self.outcomes).outcomes.expect(id, roll);
+    }
+
+    /// Lists a transaction in the status until its outcome is known.
+    pub(super) fn add_undecided(&self, id: TransactionId, since_ms: u64) {
+        let Tracked { outcomes, undecided, .. } = &mut *lock(&self.outcomes);
+        undecided.add(id, since_ms, outcomes);
+    }
+
+    /// Stops listing a transaction that the retry of its key has ruled out.
+    pub(super) fn remove_undecided(&self, id: TransactionId) {
+        lock(&self.outcomes).undecided.remove(id);
+    }
+
+    pub(super) fn undecided(&self) -> Option<UndecidedView> {
+        let Tracked { outcomes, undecided, .. } = &mut *lock(&self.outcomes);
+        undecided.view(unix_ms(), outcomes)
     }
 
     /// Removes a failed transaction so that it can be resubmitted.
@@ -115,13 +137,13 @@ impl Hub {
     pub(super) fn rule_out(&self, id: TransactionId, rejection: Rejection) {
         let mut known = lock(&self.outcomes);
         known.outcomes.rule_out(id);
-        known.outcomes.note(&Notice::Failed { id, rejection });
+        known.note(&Notice::Failed { id, rejection });
         known.waiting.clear();
     }
 
     /// Restores an outcome from an earlier notice, without publishing an event.
     pub(super) fn restore(&self, notice: &Notice) {
-        lock(&self.outcomes).outcomes.note(notice);
+        lock(&self.outcomes).note(notice);
     }
 
     /// Returns the roll that a transaction requested, if any.
@@ -222,6 +244,19 @@ impl Hub {
     }
 }
 
+impl Tracked {
+    /// Returns whether an outcome may have changed.
+    fn note(&mut self, notice: &Notice) -> bool {
+        let has_changed = self.outcomes.note(notice);
+        if let Notice::Done { id, .. } | Notice::Failed { id, .. } = notice
+            && self.outcomes.effect(*id) != Some(Effect::Unknown)
+        {
+            self.undecided.remove(*id);
+        }
+        has_changed
+    }
+}
+
 #[cfg(all(test, not(feature = "loom")))]
 mod tests {
     use std::task::{Context, Waker};
@@ -254,10 +289,12 @@ mod tests {
         {
             let hub = Hub::new(Hash([1; 32]), 7, HaltCell::default(), is_light);
             let (id, height, view, time) = (Hash([2; 32]), Height(8), View(8), BlockTime(1));
+            hub.expect(id, None);
             hub.note(&Notice::Finalized { height, view, hash: id, time, transactions });
             hub.note(&Notice::Failed { id, rejection: Rejection::NonceUsed { next: Nonce(2) } });
             let error = hub.failure(id, String::new());
             assert_eq!((error.effect(), error.id()), (effect, Some(id)));
+            assert_eq!(hub.undecided().is_some(), effect == Effect::Unknown);
         }
     }
 }

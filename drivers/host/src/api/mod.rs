@@ -53,6 +53,7 @@ mod stream;
 mod submitter;
 mod table_name;
 mod timeline;
+mod undecided;
 #[cfg(test)]
 #[path = "../../../../protocol/tests/golden/vectors.rs"]
 mod vectors;
@@ -79,7 +80,7 @@ pub use bitcraps_api::{
     TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{CauseCode, Effect, GatewayProblem, GatewayView, RouteView};
-pub use bitcraps_api::{DiagnosticView, DiceWaitView, StallView, TimeAheadView};
+pub use bitcraps_api::{DiagnosticView, DiceWaitView, StallView, TimeAheadView, UndecidedView};
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
     GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, find_game,

@@ -165,6 +165,7 @@ impl Service {
     /// Returns the node's status, with unreachable peers, plugins and web URL.
     fn condition(&self, status: &Status) -> ConditionView {
         let mut view = super::condition::describe(&self.handle, status);
+        view.undecided = self.hub.undecided();
         view.web = self.current_page();
         view.link_page = self.current_link_page();
         let plugins = lock(&self.plugins).clone();

@@ -24,6 +24,7 @@ use super::reads::barrier::pending_roll;
 use super::route::WAIT;
 use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError, inclusion};
 use crate::runtime::Handle;
+use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The most queued jobs. Further requests are refused as busy.
@@ -246,6 +247,7 @@ impl Worker {
     fn run(mut self, queue: &Receiver<Job>, stop: &AtomicBool) {
         let waker = Waker::from(StdArc::new(Unpark(thread::current())));
         let mut context = Context::from_waker(&waker);
+        self.keys.list_undecided();
         while !stop.load(Ordering::Acquire) {
             if let Ok(job) = queue.try_recv() {
                 let mut work = pin!(self.process(job));
@@ -309,6 +311,8 @@ impl Worker {
                 if let Some(reserved) = reserved {
                     reserved.submitted(id);
                 }
+            } else if let Some(id) = result.as_ref().err().and_then(open_id) {
+                hub.add_undecided(id, unix_ms());
             }
             drop(reply.send(result.map(|id| Accepted { id, invitation })));
             drop(pending);

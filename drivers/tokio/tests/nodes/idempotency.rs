@@ -170,6 +170,36 @@ async fn a_restarted_light_node_proves_a_payment_without_a_key() {
 }
 
 #[tokio::test]
+async fn a_lost_payment_is_unknown_until_blocks_rule_it_out() {
+    for is_light in [false, true] {
+        let (mut cluster, to, player) = with_player(BITCRAPS.into(), is_light).await;
+        let home = cluster.members[1].data_dir.clone();
+        let Err(ClientError::Refused(_)) =
+            keyed(&player, "a").submit(transfer(&to, 1500), false).await
+        else {
+            panic!("it is not refused");
+        };
+        // It is now affordable, so asking for it must not send it.
+        cluster.members[0].execute(transfer(&cluster.members[1].address().await, 1000)).await;
+        crash_before_outcome(&mut cluster, 1).await;
+        until("it has a peer", async || player.account(&to).await.ok()).await;
+        let open = until("it is listed", async || player.condition().await.ok()?.undecided).await;
+        for command in ["status", "doctor"] {
+            let said = text(&run(&home, &[command]).await.stdout);
+            assert!(said.contains("the outcome of 1 transaction is not known yet"), "{said}");
+            assert!(said.contains(&format!(" transaction {}\n", open.oldest)), "{said}");
+        }
+        assert_eq!(player.played(&open.oldest, false).await.unwrap_err().effect(), Effect::Unknown);
+        // A restarted node skips fewer than 32 nonces.
+        for _ in 0..32 {
+            cluster.members[1].pay(&to).await;
+        }
+        assert_eq!(player.played(&open.oldest, false).await.unwrap().effect, Some(Effect::None));
+        assert_eq!(player.condition().await.unwrap().undecided, None);
+    }
+}
+
+#[tokio::test]
 async fn payments_that_were_stored_but_never_sent_are_made_once() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), false).await;
     cluster.kill(0).await;

@@ -229,6 +229,9 @@ impl Deduplicator {
             return Ok(Lookup::Tracked(record));
         }
         let found = self.ask_chain(&request.key, record).await;
+        if matches!(found, Ok(Lookup::Free)) {
+            self.hub.remove_undecided(id);
+        }
         found.map_err(|error| error.with_effect(Effect::Unknown, Some(id)))
     }
 
@@ -353,6 +356,7 @@ impl Deduplicator {
                     Ok(Some(record.into()))
                 }
                 Err(error) if proves_absence(&error) => {
+                    self.hub.remove_undecided(id);
                     self.commit(vec![(key.clone(), Some(refused(record)))]).map(|()| None)
                 }
                 Err(error) if error.code == Code::Halted => Err(error.uncertain(Some(id))),
@@ -411,6 +415,9 @@ impl Deduplicator {
         if result.as_ref().err().is_none_or(|error| pending_id(error).is_some()) {
             self.hub.expect(id, roll);
             self.watched.insert(key.clone(), id);
+        }
+        if result.as_ref().is_err_and(|error| error.effect() != Effect::None) {
+            self.hub.add_undecided(id, unix_ms());
         }
         result.map(drop)
     }

@@ -22,6 +22,19 @@ pub(in crate::api) struct Stored {
 }
 
 impl Deduplicator {
+    /// Lists in the status what earlier runs have left without an outcome.
+    pub(in crate::api) fn list_undecided(&mut self) {
+        if !self.path.exists() {
+            return;
+        }
+        let hub = self.hub.clone();
+        // Requests report an unreadable store.
+        let Ok(store) = self.store() else { return };
+        for (_, record) in store.iter().filter(|(_, record)| is_undecided(record)) {
+            hub.add_undecided(record.id, record.created_ms);
+        }
+    }
+
     /// Stores a transaction that the light node has just signed for a request without a key.
     pub(in crate::api) async fn remember(&mut self, id: TransactionId) -> Result<(), RequestError> {
         let signed = ask::query_light(&self.handle, move |node| node.recently_signed(id)).await?;

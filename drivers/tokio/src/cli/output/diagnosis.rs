@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_host::api::{ConditionView, DiagnosticView};
+use bitcraps_host::api::{ConditionView, DiagnosticView, UndecidedView};
 use jiff::ZonedDateTime;
 
 use super::absence::local_time;
+use super::quantity;
 use super::words::line;
 
 /// The number of different faults that `status` lists.
@@ -26,7 +27,22 @@ pub(crate) fn waits(view: &ConditionView, waiting_for: &str) -> String {
         line(&mut text, "time", &ahead.description);
         line(&mut text, "", &ahead.next);
     }
+    if let Some([state, next]) = view.undecided.as_ref().map(undecided) {
+        line(&mut text, "sent", &state);
+        line(&mut text, "", &next);
+    }
     text
+}
+
+/// Describes the transactions without an outcome, and how to follow one.
+pub(crate) fn undecided(view: &UndecidedView) -> [String; 2] {
+    let (count, since) =
+        (quantity(view.count, "transaction"), local_time(view.since_ms, &ZonedDateTime::now()));
+    let which = if view.count == 1 { "it" } else { "the oldest" };
+    [
+        format!("the outcome of {count} is not known yet; {which} was sent at {since}"),
+        format!("before you repeat it, check: bitcraps transaction {}", view.oldest),
+    ]
 }
 
 /// Formats the latest fault of each kind, reason and leader, newest first.

@@ -9,7 +9,7 @@ use super::{Finding, address, check};
 use crate::cli::host::game::{self, room};
 use crate::cli::network::validators;
 use crate::cli::operate::metrics;
-use crate::cli::output::{absence, words};
+use crate::cli::output::{absence, diagnosis, words};
 
 /// The maximum offset from the validators' agreed time, in seconds.
 const MAX_CLOCK_OFFSET_SECS: f64 = 10.0;
@@ -63,6 +63,9 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     }
     if condition.congested || condition.paced {
         checks.push(check("load", Err(load(condition))));
+    }
+    if let Some([state, next]) = condition.undecided.as_ref().map(diagnosis::undecided) {
+        checks.push(check("transactions", Ok(format!("warning: {state}\n{next}"))));
     }
     checks.push(check("peers", peers(condition)));
     if let Some(offset) = metrics.get("bitcraps_clock_offset_seconds") {
