@@ -15,7 +15,6 @@ use bitcraps_host::api::EventView;
 use bitcraps_host::journal;
 use bitcraps_protocol::chain::Body;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -23,13 +22,12 @@ use tokio::time::{sleep, timeout};
 
 use super::bot::Bot;
 use super::cluster::Cluster;
+use super::faults::{Injector, describe, random_delay};
 use super::humans::Humans;
 use super::measure::Shared;
 use super::play::{
     Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
 };
-use super::power::Disks;
-use super::proxy::{Proxies, Separation};
 use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
 use crate::cli::exit::sentence;
@@ -53,34 +51,25 @@ pub(super) async fn run(
     output: Output,
     stop: watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
-    let seed = match arguments.seed {
-        Some(seed) => seed,
-        None => u64::from_le_bytes(entropy()?.bytes32()[..8].try_into().expect("eight bytes")),
-    };
     let measurements = Shared::default();
     measurements.lock().acknowledged = Some(Vec::new());
     let mut cluster = Cluster::prepare(&arguments, &measurements).await?;
+    let validators = cluster.validators();
+    let faults = Injector::new(&arguments, &mut cluster, validators).await?;
+    let seed = faults.seed;
     output.words(&format!(
         "validators: {}, bots: {}, seed: {seed}, data: {}",
         arguments.nodes,
         arguments.bots,
         cluster.directory().display()
     ))?;
-    let proxies = relay_all(&mut cluster).await?;
-    let mut rng_seed = [0; 32];
-    rng_seed[..8].copy_from_slice(&seed.to_le_bytes());
-    let cuts_power = arguments.chaos.contains(&Fault::Power);
-    let victims = if cuts_power { cluster.validators() } else { 0 };
-    let disks = Disks::trace(&cluster.data_dirs()[..victims])?;
     let started = cluster.start(&measurements).await;
     let tracker = ProgressTracker::default();
     let mut chaos = Chaos {
-        rng: Rng::new(rng_seed),
         verdict: Verdict::new(seed, &arguments),
         arguments,
         cluster,
-        proxies,
-        disks,
+        faults,
         output,
         measurements,
         agreement: Agreement::default(),
@@ -93,29 +82,10 @@ pub(super) async fn run(
     chaos.conclude(played).await
 }
 
-/// Puts a proxy between every node and each peer that it dials.
-async fn relay_all(cluster: &mut Cluster) -> anyhow::Result<Proxies> {
-    let mut proxies = Proxies::default();
-    let configured = cluster.configured()?;
-    for (from, (_, peers)) in configured.iter().enumerate() {
-        let mut dials = Vec::new();
-        for peer in peers {
-            let address = peer.parse()?;
-            let to = configured.iter().position(|(listens, _)| *listens == address);
-            let to = to.with_context(|| format!("{peer} is not a node of this network"))?;
-            dials.push(proxies.relay(from, to, address).await?.to_string());
-        }
-        cluster.redirect(from, dials);
-    }
-    Ok(proxies)
-}
-
 struct Chaos {
-    rng: Rng,
     arguments: Dev,
     cluster: Cluster,
-    proxies: Proxies,
-    disks: Disks,
+    faults: Injector,
     output: Output,
     measurements: Shared,
     agreement: Agreement,
@@ -177,7 +147,6 @@ impl Chaos {
             }
             self.verdict.rounds = round;
         }
-        self.proxies.heal();
         self.tracker.pause();
         self.verdict.seconds = started_at.elapsed().as_secs_f64();
         bots_stop.send_replace(true);
@@ -249,19 +218,21 @@ impl Chaos {
 
     /// Runs one round: injects a fault, heals it and waits for recovery.
     async fn round(&mut self, round: u64) -> anyhow::Result<()> {
-        sleep(self.random_delay(MAX_FAULT_DELAY)).await;
+        sleep(random_delay(&mut self.faults.rng, MAX_FAULT_DELAY)).await;
         let faults = &self.arguments.chaos;
-        let fault = faults[self.rng.below(faults.len() as u64) as usize];
+        let fault = faults[self.faults.rng.below(faults.len() as u64) as usize];
         let validators = self.cluster.validators();
         let tolerated = (validators - 1) / 3;
-        let beyond = tolerated + 1 < validators && self.rng.below(QUORUM_LOSS_ONE_IN) == 0;
+        let beyond = tolerated + 1 < validators && self.faults.rng.below(QUORUM_LOSS_ONE_IN) == 0;
         let count = (tolerated + usize::from(beyond)).max(1);
-        let victims = self.choose(count, validators);
+        let victims = self.faults.choose(count, validators);
         let halts = count > tolerated;
-        self.print_round(round, fault, &victims, halts)?;
+        let what = describe(&self.cluster, fault, &victims);
+        let note = if halts { "   no quorum: the network must halt" } else { "" };
+        let height = self.tracker.lock().height;
+        self.output.words(&format!("round {round:>4}   height {height:>6}   {what}{note}"))?;
 
-        let separation = if self.rng.below(2) == 0 { Separation::Cut } else { Separation::Silent };
-        self.inject(fault, &victims, separation).await?;
+        self.faults.inject(&mut self.cluster, fault, &victims).await?;
         let others: Vec<usize> = (0..validators).filter(|it| !victims.contains(it)).collect();
         if halts {
             self.expect_halt(&others).await?;
@@ -272,105 +243,16 @@ impl Chaos {
                 self.expect_halt(&victims).await?;
             }
         }
-        sleep(self.random_delay(MAX_FAULT_DURATION)).await;
+        sleep(random_delay(&mut self.faults.rng, MAX_FAULT_DURATION)).await;
         let goal = self.tracker.lock().height;
-        self.heal(fault, &victims).await?;
+        for took in self.faults.heal(&mut self.cluster, fault, &victims).await? {
+            self.measurements.lock().start.add(took);
+        }
         for victim in victims {
             self.expect_height(victim, goal).await?;
         }
         // The quorum, if it was lost, must be back.
         self.expect_progress(&others).await
-    }
-
-    fn print_round(
-        &self,
-        round: u64,
-        fault: Fault,
-        victims: &[usize],
-        halts: bool,
-    ) -> anyhow::Result<()> {
-        let names = victims.iter().map(|victim| self.cluster.members()[*victim].name.as_str());
-        let names = names.collect::<Vec<_>>().join(", ");
-        let what = match fault {
-            Fault::Kill => "kill",
-            Fault::Pause => "pause",
-            Fault::Partition => "partition",
-            Fault::Power => "cut the power of",
-        };
-        let note = if halts { "   no quorum: the network must halt" } else { "" };
-        let height = self.tracker.lock().height;
-        self.output
-            .words(&format!("round {round:>4}   height {height:>6}   {what} {names}{note}"))?;
-        Ok(())
-    }
-
-    async fn inject(
-        &mut self,
-        fault: Fault,
-        victims: &[usize],
-        separation: Separation,
-    ) -> anyhow::Result<()> {
-        let counts = &mut self.verdict.faults;
-        match fault {
-            Fault::Kill => {
-                for victim in victims {
-                    self.cluster.kill(*victim).await?;
-                }
-                counts.kill += 1;
-            }
-            Fault::Pause => {
-                for victim in victims {
-                    self.cluster.members()[*victim].set_paused(true)?;
-                }
-                counts.pause += 1;
-            }
-            Fault::Partition => {
-                self.proxies.separate(victims, separation);
-                counts.partition += 1;
-            }
-            Fault::Power => {
-                for victim in victims {
-                    self.cluster.kill(*victim).await?;
-                    let directory = &self.cluster.data_dirs()[*victim];
-                    self.verdict.lost_bytes +=
-                        self.disks.cut_power(directory, self.rng.bytes32())?;
-                }
-                counts.power += 1;
-            }
-        }
-        Ok(())
-    }
-
-    async fn heal(&mut self, fault: Fault, victims: &[usize]) -> anyhow::Result<()> {
-        match fault {
-            Fault::Kill | Fault::Power => {
-                for victim in victims {
-                    let took = self.cluster.restart(*victim).await?;
-                    self.measurements.lock().start.add(took);
-                }
-            }
-            Fault::Pause => {
-                for victim in victims {
-                    self.cluster.members()[*victim].set_paused(false)?;
-                }
-            }
-            Fault::Partition => self.proxies.heal(),
-        }
-        Ok(())
-    }
-
-    fn choose(&mut self, count: usize, validators: usize) -> Vec<usize> {
-        let mut candidates: Vec<usize> = (0..validators).collect();
-        let mut chosen = Vec::new();
-        for _ in 0..count {
-            chosen.push(candidates.remove(self.rng.below(candidates.len() as u64) as usize));
-        }
-        chosen.sort_unstable();
-        chosen
-    }
-
-    fn random_delay(&mut self, longest: Duration) -> Duration {
-        Duration::from_micros(self.rng.below(longest.as_micros() as u64))
     }
 
     /// Waits until one of these nodes finalizes another block.
@@ -435,11 +317,10 @@ impl Chaos {
         let mut problems = Vec::new();
         if let Err(error) = played {
             problems.push(sentence(&error));
-            for member in self.cluster.members() {
-                // A paused process would not handle SIGTERM.
-                let _ = member.set_paused(false);
-            }
+            self.faults.abandon(&self.cluster);
         }
+        self.verdict.faults = self.faults.counts;
+        self.verdict.lost_bytes = self.faults.lost_bytes;
         problems.extend(self.cluster.stop_nodes().await?);
         let measured = self.measurements.lock().acknowledged.take().unwrap_or_default();
         let acknowledged: BTreeSet<String> = measured.into_iter().collect();

@@ -15,6 +15,7 @@ use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{self, DEFAULT_WEB, Overrides, Settings};
 use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
+use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
 use super::measure::Shared;
@@ -190,9 +191,10 @@ impl Cluster {
         self.dials[index] = Some(peers);
     }
 
-    /// Kills a node's process with SIGKILL.
-    pub(super) async fn kill(&mut self, index: usize) -> anyhow::Result<()> {
-        self.members[index].kill().await
+    /// Kills the processes of these nodes at the same time, with SIGKILL.
+    pub(super) async fn kill(&mut self, nodes: &[usize]) -> anyhow::Result<()> {
+        let members = self.members.iter_mut().enumerate().filter(|(at, _)| nodes.contains(at));
+        try_join_all(members.map(|(_, member)| member.kill())).await.map(drop)
     }
 
     /// Restarts a killed node and returns its startup time.

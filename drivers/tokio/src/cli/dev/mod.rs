@@ -4,6 +4,7 @@
 mod bot;
 mod chaos;
 mod cluster;
+mod faults;
 mod humans;
 mod measure;
 mod members;

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::faults::Counts;
 use super::measure::Figure;
 use super::report::{equal_states, figure, table, yes};
 use crate::cli::args::Dev;
@@ -38,15 +39,6 @@ pub(super) struct Verdict {
     pub(super) problems: Vec<String>,
 }
 
-/// The number of injected faults of each kind.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
-pub(super) struct Counts {
-    pub(super) kill: u64,
-    pub(super) pause: u64,
-    pub(super) partition: u64,
-    pub(super) power: u64,
-}
-
 impl Verdict {
     /// Creates an empty summary.
     pub(super) fn new(seed: u64, arguments: &Dev) -> Self {
@@ -73,10 +65,7 @@ impl Verdict {
     }
 
     pub(super) fn words(&self) -> String {
-        let Counts { kill, pause, partition, power } = self.faults;
-        let faults =
-            [(kill, "kill"), (pause, "pause"), (partition, "partition"), (power, "power cut")];
-        let faults = faults.map(|(count, noun)| quantity(count, noun)).join(", ");
+        let faults = self.faults.words();
         let lines = [
             (
                 "rounds",
