@@ -173,3 +173,22 @@ fn a_whole_network_plays_in_one_command_inside_one_process_and_in_many() {
         assert_eq!(report["problems"], serde_json::json!([]), "{out}");
     }
 }
+
+#[test]
+fn clients_of_a_host_are_told_the_truth_across_a_power_cut() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let mut command = Command::new(BITCRAPS);
+    command.env_clear().args(["dev", "--processes", "--clients", "--host", "--json"]);
+    command.args(["--chaos", "power", "--rounds", "1", "--seed", "1", "--save-history"]);
+    let output = command.arg(file.path()).output().unwrap();
+    let (out, err) = (text(&output.stdout), text(&output.stderr));
+    assert!(output.status.success(), "{out}{err}");
+    let report: Value = serde_json::from_str(&out).unwrap();
+    assert!(report["acknowledged"].as_u64() >= Some(50), "{out}");
+    let history: Value = serde_json::from_slice(&std::fs::read(file.path()).unwrap()).unwrap();
+    assert_eq!(history["outages"][0]["fault"], "power");
+    for node in ["node-0", "full", "light"] {
+        let mut writes = history["writes"].as_array().unwrap().iter();
+        assert!(writes.any(|it| it["node"] == node && it["effect"] == "final"), "{node}");
+    }
+}

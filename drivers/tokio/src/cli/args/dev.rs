@@ -53,6 +53,19 @@ pub(crate) struct Dev {
     /// Seed for the faults and their timing, to repeat a run [default: random, and printed]
     #[arg(long, requires = "chaos")]
     pub(crate) seed: Option<u64>,
+    /// Run API clients instead of bots, and check every response against the final chain. Adds a
+    /// full node and a light node, which get faults too
+    #[arg(long, requires = "chaos", conflicts_with_all = ["bots", "receipts"])]
+    pub(crate) clients: bool,
+    /// With --clients, run `bitcraps host` as the only validator
+    #[arg(long, requires = "clients", conflicts_with_all = ["nodes", "insecure_dealer"])]
+    pub(crate) host: bool,
+    /// With --clients, save the requests, responses, faults and blocks in this JSON file
+    #[arg(long, value_name = "FILE", requires = "clients")]
+    pub(crate) save_history: Option<PathBuf>,
+    /// With --clients, run the nodes with this build of bitcraps [default: this one]
+    #[arg(long, value_name = "FILE", requires = "clients")]
+    pub(crate) node_program: Option<PathBuf>,
 }
 
 impl Dev {
@@ -63,7 +76,8 @@ impl Dev {
 }
 
 /// A fault to inject into a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum Fault {
     /// Kill the process (SIGKILL) and restart it
     Kill,
@@ -73,4 +87,6 @@ pub(crate) enum Fault {
     Partition,
     /// Kill the process, drop or corrupt its unsynced writes, and restart it
     Power,
+    /// Make the node's writes to files fail, and restart it if it stops; needs --clients and Linux
+    Disk,
 }

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
@@ -18,9 +19,10 @@ use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
+use super::clients::initial_chips;
 use super::measure::Shared;
-use super::members::Member;
-use crate::cli::args::Dev;
+use super::members::{Launch, Member};
+use crate::cli::args::{Dev, Fault};
 use crate::cli::exit::{Usage, sentence};
 use crate::cli::network::{entropy, now};
 use crate::cli::output::{aside, file};
@@ -29,7 +31,10 @@ use crate::cli::output::{aside, file};
 const GENESIS: &str = "genesis";
 /// The data directory of the user's own node.
 const GUEST: &str = "you";
-/// The initial balance of every node except the guest.
+/// The data directories of the nodes that follow the validators with `--clients`.
+const FULL: &str = "full";
+const LIGHT: &str = "light";
+/// The initial balance of every node of the bots' network except the guest.
 const CHIPS: u64 = 1_000_000;
 /// The link limit: enough for a full mesh, since votes are aggregated only over direct links.
 const LINKS: usize = 128;
@@ -43,7 +48,8 @@ pub(super) struct Cluster {
     is_temporary: bool,
     nodes: Vec<PathBuf>,
     validators: usize,
-    as_processes: bool,
+    /// `None` if the nodes run in this process.
+    launch: Option<Launch>,
     /// For each node, the peers that override its configured ones.
     dials: Vec<Option<Vec<String>>>,
     members: Vec<Member>,
@@ -54,24 +60,33 @@ pub(super) struct Cluster {
 impl Cluster {
     /// Creates the data directories, or reuses those of an earlier run.
     pub(super) async fn prepare(arguments: &Dev, measurements: &Shared) -> anyhow::Result<Self> {
-        let validators = usize::from(arguments.nodes);
+        let validators = if arguments.host { 1 } else { usize::from(arguments.nodes) };
         // The last validator owns the table. Bots that do not fit on the others get player nodes.
         let players = usize::from(arguments.bots).saturating_sub(validators - 1);
-        allow_open_files((validators + players) as u64, arguments.processes)?;
+        let others: Vec<_> = match arguments.clients {
+            true => vec![FULL.into(), LIGHT.into()],
+            false => (0..players).map(|number| format!("player-{number}")).collect(),
+        };
+        allow_open_files((validators + others.len()) as u64, arguments.processes)?;
+        let program = || arguments.node_program.clone().map_or_else(std::env::current_exe, Ok);
+        let launch = arguments.processes.then(program).transpose()?.map(|program| Launch {
+            program,
+            is_host: arguments.host,
+            has_disk_faults: arguments.chaos.contains(&Fault::Disk),
+        });
         let (directory, is_temporary) = match &arguments.state {
             Some(directory) => (directory.clone(), false),
             None => (temporary_directory()?, true),
         };
-        let node = |kind: &str, number| directory.join(format!("{kind}-{number}"));
-        let mut nodes = (0..validators).map(|n| node("node", n)).collect::<Vec<_>>();
-        nodes.extend((0..players).map(|n| node("player", n)));
+        let names = (0..validators).map(|number| format!("node-{number}")).chain(others);
+        let nodes: Vec<_> = names.map(|name| directory.join(name)).collect();
         let mut cluster = Self {
             directory,
             is_temporary,
             dials: vec![None; nodes.len()],
             nodes,
             validators,
-            as_processes: arguments.processes,
+            launch,
             members: Vec::new(),
             web: web_address(arguments)?,
         };
@@ -87,7 +102,8 @@ impl Cluster {
         } else {
             let (nodes, measurements) = (cluster.nodes.clone(), measurements.clone());
             let insecure = arguments.insecure_dealer;
-            let make = move || make_network(&nodes, validators, insecure, &measurements);
+            let chips = if arguments.clients { initial_chips } else { |_| CHIPS };
+            let make = move || make_network(&nodes, validators, chips, insecure, &measurements);
             tokio::task::spawn_blocking(make).await??;
         }
         if arguments.has_guest() {
@@ -115,8 +131,8 @@ impl Cluster {
         if genesis.validators.len() != validators || missing.is_some() {
             let directory = self.directory.display();
             bail!(Usage(format!(
-                "{directory} holds a network with {}, or with fewer bots; use the same \
-                 --nodes and --bots again, or another --state",
+                "{directory} holds a network with {}, or with other players; use the same \
+                 --nodes, --bots and --clients again, or another --state",
                 counted(genesis.validators.len() as u64, "validator")
             )));
         }
@@ -186,6 +202,13 @@ impl Cluster {
         self.nodes.iter().map(read).collect()
     }
 
+    /// Leaves node `index` only the first of its overridden peers.
+    pub(super) fn keep_first_peer(&mut self, index: usize) {
+        if let Some(peers) = &mut self.dials[index] {
+            peers.truncate(1);
+        }
+    }
+
     /// Overrides the peers of node `index`, effective from its next start.
     pub(super) fn redirect(&mut self, index: usize, peers: Vec<String>) {
         self.dials[index] = Some(peers);
@@ -197,11 +220,20 @@ impl Cluster {
         try_join_all(members.map(|(_, member)| member.kill())).await.map(drop)
     }
 
-    /// Restarts a killed node and returns its startup time.
-    pub(super) async fn restart(&mut self, index: usize) -> anyhow::Result<Duration> {
-        let (member, took) = self.start_member(index).await?;
-        self.members[index] = member;
-        Ok(took)
+    /// Returns the exit status of a node whose process has ended.
+    pub(super) fn exit_status(&mut self, index: usize) -> io::Result<Option<ExitStatus>> {
+        self.members[index].exit_status()
+    }
+
+    /// Restarts nodes whose processes have ended, and returns their startup times.
+    pub(super) async fn restart(&mut self, nodes: &[usize]) -> anyhow::Result<Vec<Duration>> {
+        let started = try_join_all(nodes.iter().map(|index| self.start_member(*index))).await?;
+        let mut startups = Vec::new();
+        for (index, (member, took)) in nodes.iter().zip(started) {
+            self.members[*index] = member;
+            startups.push(took);
+        }
+        Ok(startups)
     }
 
     fn start_member(
@@ -209,7 +241,9 @@ impl Cluster {
         index: usize,
     ) -> impl Future<Output = anyhow::Result<(Member, Duration)>> + use<> {
         let web = self.web.clone().filter(|_| index == 0);
-        Member::start(self.nodes[index].clone(), self.as_processes, self.dials[index].clone(), web)
+        let launch =
+            self.launch.clone().map(|it| Launch { is_host: it.is_host && index == 0, ..it });
+        Member::start(self.nodes[index].clone(), launch, self.dials[index].clone(), web)
     }
 
     pub(super) async fn start(&mut self, measurements: &Shared) -> anyhow::Result<()> {
@@ -283,6 +317,7 @@ fn temporary_directory() -> io::Result<PathBuf> {
 fn make_network(
     nodes: &[PathBuf],
     validators: usize,
+    chips: fn(usize) -> u64,
     insecure_dealer: bool,
     measurements: &Shared,
 ) -> anyhow::Result<()> {
@@ -297,7 +332,7 @@ fn make_network(
     }
     let cards = identities.iter().take(validators);
     let cards = cards.map(|identity| ValidatorCard::new(&identity.keypair, identity.proof));
-    let chips = identities.iter().map(|identity| (identity.address(), Chips(CHIPS)));
+    let chips = identities.iter().enumerate().map(|(at, it)| (it.address(), Chips(chips(at))));
     let name = Text::new("dev").map_err(anyhow::Error::msg)?;
     let (cards, chips) = (cards.collect(), chips.collect());
     let genesis = if insecure_dealer {
@@ -308,7 +343,9 @@ fn make_network(
     let genesis = genesis.map_err(anyhow::Error::msg)?;
     let addresses = free_addresses(nodes.len()).context("cannot listen on the loopback address")?;
     for (index, node) in nodes.iter().enumerate() {
-        let dialled = (0..validators).filter(|other| dials(index, *other));
+        // A light node also dials the full node, so that it has a peer that can lag.
+        let dialled = (0..index.max(validators))
+            .filter(|other| node.ends_with(LIGHT) || (*other < validators && dials(index, *other)));
         let peers: Vec<_> = dialled.map(|other| addresses[other]).collect();
         configure(node, &genesis, addresses[index], &peers)?;
     }
@@ -352,6 +389,9 @@ fn configure(
     settings.insert("listen".into(), listen.to_string().into());
     settings.insert("peers".into(), peers.collect::<Vec<_>>().into());
     settings.insert("links".into(), LINKS.to_string().into());
+    if node.ends_with(LIGHT) {
+        settings.insert("light".into(), "on".into());
+    }
     write_whole(&node.join(config::FILE_NAME), settings.to_string().as_bytes())?;
     Ok(())
 }
@@ -386,7 +426,7 @@ mod tests {
     fn a_hundred_validators_form_a_full_mesh_within_their_limits() {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
-        make_network(std::slice::from_ref(&node), 1, false, &Shared::default()).unwrap();
+        make_network(std::slice::from_ref(&node), 1, |_| CHIPS, false, &Shared::default()).unwrap();
         let flags = Overrides::in_dir(node);
         let config = Settings::load(flags, []).unwrap().settings;
         Limits::reserve_files(&config);

@@ -30,6 +30,7 @@ pub(super) struct Counts {
     pause: u64,
     partition: u64,
     power: u64,
+    disk: u64,
 }
 
 impl Injector {
@@ -84,6 +85,10 @@ impl Injector {
                 }
                 self.counts.power += 1;
             }
+            Fault::Disk => {
+                victims.iter().try_for_each(|it| cluster.members()[*it].set_writes_fail(true))?;
+                self.counts.disk += 1;
+            }
         }
         Ok(())
     }
@@ -95,15 +100,14 @@ impl Injector {
         fault: Fault,
         victims: &[usize],
     ) -> anyhow::Result<Vec<Duration>> {
-        let mut startups = Vec::new();
-        for victim in victims {
-            match fault {
-                Fault::Kill | Fault::Power => startups.push(cluster.restart(*victim).await?),
-                Fault::Pause => cluster.members()[*victim].set_paused(false)?,
-                Fault::Partition => self.proxies.heal(),
-            }
+        let mut members = victims.iter().map(|it| &cluster.members()[*it]);
+        match fault {
+            Fault::Kill | Fault::Power => return cluster.restart(victims).await,
+            Fault::Pause => members.try_for_each(|it| it.set_paused(false))?,
+            Fault::Partition => self.proxies.heal(),
+            Fault::Disk => members.try_for_each(|it| it.set_writes_fail(false))?,
         }
-        Ok(startups)
+        Ok(Vec::new())
     }
 
     /// Lets the nodes stop in good order after a round has failed.
@@ -129,10 +133,11 @@ impl Injector {
 
 impl Counts {
     pub(super) fn words(self) -> String {
-        let Self { kill, pause, partition, power } = self;
+        let Self { kill, pause, partition, power, disk } = self;
         let faults =
             [(kill, "kill"), (pause, "pause"), (partition, "partition"), (power, "power cut")];
-        faults.map(|(count, noun)| quantity(count, noun)).join(", ")
+        let faults = faults.into_iter().chain((disk > 0).then_some((disk, "disk fault")));
+        faults.map(|(count, noun)| quantity(count, noun)).collect::<Vec<_>>().join(", ")
     }
 }
 
@@ -148,6 +153,7 @@ pub(super) fn describe(cluster: &Cluster, fault: Fault, victims: &[usize]) -> St
         Fault::Pause => "pause",
         Fault::Partition => "partition",
         Fault::Power => "cut the power of",
+        Fault::Disk => "fail the disk of",
     };
     format!("{what} {}", names.join(", "))
 }

@@ -3,6 +3,7 @@
 
 mod bot;
 mod chaos;
+mod clients;
 mod cluster;
 mod faults;
 mod humans;
@@ -42,8 +43,15 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     if cfg!(windows) && arguments.chaos.contains(&Fault::Pause) {
         bail!(Usage("Windows cannot pause a process; use --chaos kill,partition,power".into()));
     }
+    let can_fail_disks = arguments.clients && cfg!(target_os = "linux");
+    if arguments.chaos.contains(&Fault::Disk) && !can_fail_disks {
+        bail!(Usage("the fault `disk` needs --clients and Linux".into()));
+    }
     output::fail_on_closed_pipe();
     let stop = stop_signal()?;
+    if arguments.clients {
+        return clients::run(&arguments, output, stop).await;
+    }
     if !arguments.chaos.is_empty() {
         return chaos::run(arguments, output, stop).await;
     }
