@@ -249,14 +249,17 @@ impl Worker {
         let mut context = Context::from_waker(&waker);
         self.keys.list_undecided();
         while !stop.load(Ordering::Acquire) {
-            if let Ok(job) = queue.try_recv() {
+            // A job that wakes the thread must not wait for the disk.
+            let job = queue.try_recv().or_else(|_| {
+                thread::park_timeout(FLUSH_INTERVAL);
+                queue.try_recv()
+            });
+            if let Ok(job) = job {
                 let mut work = pin!(self.process(job));
                 while work.as_mut().poll(&mut context).is_pending() && !stop.load(Ordering::Acquire)
                 {
                     thread::park();
                 }
-            } else {
-                thread::park_timeout(FLUSH_INTERVAL);
             }
             self.keys.store_outcomes();
             self.keys.watch_clock();

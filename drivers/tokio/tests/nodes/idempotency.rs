@@ -153,6 +153,20 @@ async fn a_refused_key_is_a_new_attempt_after_a_light_node_restarts() {
 }
 
 #[tokio::test]
+async fn a_copy_from_before_the_retry_of_a_refused_key_does_not_pay_again() {
+    let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+    assert_eq!(pay(&player, "a", &to, 1500).await, Err(Code::Refused));
+    let file = cluster.members[1].data_dir.join("idempotency-keys");
+    let copy = std::fs::read(&file).unwrap();
+    cluster.members[0].execute(transfer(&cluster.members[1].address().await, 3000)).await;
+    let paid = pay(&player, "a", &to, 1500).await.unwrap();
+    cluster.stop(1).await;
+    std::fs::write(&file, copy).unwrap();
+    cluster.restart(1).await;
+    assert_eq!(pay(&player, "a", &to, 1500).await, Ok(paid));
+}
+
+#[tokio::test]
 async fn a_restarted_light_node_proves_a_payment_without_a_key() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
     let paid = cluster.members[1].execute(transfer(&to, 100)).await;

@@ -6,6 +6,7 @@ use bitcraps_protocol::chain::{
 };
 use bitcraps_protocol::event::{Command, CommandError};
 use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
+use bitcraps_protocol::wire::limits;
 
 use crate::api::inclusion::{self, Search};
 use crate::api::{CauseCode, Effect, RequestError, ask, latest_account};
@@ -44,6 +45,12 @@ pub(super) async fn sign(
 pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), RequestError> {
     let (height, account) = latest_account(handle, handle.status().peer).await?;
     Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
+}
+
+/// Whether an account can have been removed between these blocks. Its nonces restart if it is
+/// created again, so that an unused nonce proves nothing.
+pub(super) const fn may_be_removed(after: Height, tip: Height) -> bool {
+    tip.0.saturating_sub(after.0) >= limits::EXPIRY_BLOCKS
 }
 
 /// Submits a stored transaction. If its nonce is used, a light node searches the blocks above

@@ -262,10 +262,11 @@ impl Deduplicator {
         let (used, tip) = chain::used_nonce(&self.handle).await?;
         let is_nonce_used = used >= transaction.nonce;
         if !is_nonce_used && tip >= transaction.expires {
-            // The nonces of an account restart if it is removed and created again.
+            let may_be_final =
+                may_be_final || chain::may_be_removed(after, tip) && !record.is_ruled_out();
             return if may_be_final { Err(outcome_unknown(id)) } else { Ok(Lookup::Free) };
         }
-        if self.is_light && is_nonce_used && record.is_ruled_out() {
+        if self.is_light && is_nonce_used && self.store()?.stays_ruled_out(&record) {
             return Ok(Lookup::Free);
         }
         if self.is_light || !is_nonce_used {
@@ -415,6 +416,8 @@ impl Deduplicator {
         if result.as_ref().err().is_none_or(|error| pending_id(error).is_some()) {
             self.hub.expect(id, roll);
             self.watched.insert(key.clone(), id);
+        } else if self.hub.outcome(id) == Outcome::Waiting {
+            self.hub.forget(id);
         }
         if result.as_ref().is_err_and(|error| error.effect() != Effect::None) {
             self.hub.add_undecided(id, unix_ms());

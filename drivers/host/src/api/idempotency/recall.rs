@@ -57,7 +57,11 @@ impl Deduplicator {
         &mut self,
         id: TransactionId,
     ) -> Result<Option<Stored>, RequestError> {
-        let record = self.store()?.find(id).map(|(_, record)| record.clone());
+        let store = self.store()?;
+        let mut record = store.find(id).map(|(_, record)| record.clone());
+        if let Some(record) = record.as_mut().filter(|it| it.was_refused()) {
+            record.is_confirmed = store.stays_ruled_out(record);
+        }
         Ok(record.map(|record| Stored { record, continued: self.continued }))
     }
 
@@ -108,8 +112,9 @@ async fn ask_chain(
     let (used, tip) = chain::used_nonce(handle).await?;
     let displaced = Rejection::NonceUsed { next: Nonce(used.0.saturating_add(1)) };
     if used < transaction.nonce {
-        // The nonces of an account restart if it is removed, so this refutes no stored success.
-        if tip >= transaction.expires && matches!(record.state, State::Signed { .. }) {
+        let may_be_final =
+            !matches!(record.state, State::Signed { .. }) || chain::may_be_removed(after, tip);
+        if tip >= transaction.expires && !may_be_final {
             hub.rule_out(id, Rejection::Expired { expires: transaction.expires });
         }
     } else if !handle.status().light {
@@ -123,6 +128,9 @@ async fn ask_chain(
     } else if record.is_ruled_out() {
         hub.rule_out(id, displaced);
     } else {
+        if hub.effect(id).is_some() {
+            hub.forget(id);
+        }
         restore_dice(hub, record);
         hub.expect(id, roll_of(&transaction.operation));
         let hub = hub.clone();

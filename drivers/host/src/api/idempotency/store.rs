@@ -1,7 +1,7 @@
 //! The durable map from idempotency keys to transactions: a log of changes, held in memory and
 //! rewritten when most of it is obsolete. Its format is in `protocol/docs/formats.md`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
@@ -38,6 +38,8 @@ pub(super) struct Store {
     swept_ms: u64,
     /// Whether the file has expired keys, or the copies of a restore.
     has_excess: bool,
+    /// The refusals of earlier runs, which have not changed since.
+    old_refusals: BTreeSet<TransactionId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +139,7 @@ impl Store {
             lines: 0,
             swept_ms: 0,
             has_excess: false,
+            old_refusals: BTreeSet::new(),
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -175,7 +178,15 @@ impl Store {
                 store.apply(record.changes(&key));
             }
         }
+        let refused = store.iter().filter(|(_, record)| record.was_refused());
+        store.old_refusals = refused.map(|(_, record)| record.id).collect();
         Ok(store)
+    }
+
+    /// Whether a transaction was ruled out, and has not been sent since. The file cannot show that:
+    /// it may be a copy from before a retry that paid.
+    pub(super) fn stays_ruled_out(&self, record: &Record) -> bool {
+        record.is_ruled_out() && !self.old_refusals.contains(&record.id)
     }
 
     pub(super) fn get(&self, key: &ScopedKey) -> Option<&Record> {
@@ -287,6 +298,7 @@ impl Store {
             let records = self.scopes.entry(key.plugin).or_default();
             match record {
                 Some(mut record) => {
+                    self.old_refusals.remove(&record.id);
                     let is_final = matches!(record.state, State::Final { .. });
                     let earlier =
                         records.get(&key.hash).filter(|it| is_final && it.id == record.id);

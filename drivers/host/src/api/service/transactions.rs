@@ -61,9 +61,13 @@ impl Service {
         mut timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         // After an error, the outcome stays unknown.
-        let has_time = self.hub.outcome(id) != Outcome::Unknown
+        let has_time = !self.is_unknown(id)
             || within(timeout.as_mut(), Box::pin(self.recall(id))).await.is_some();
         self.transaction(id, wait && has_time, timeout).await
+    }
+
+    fn is_unknown(&self, id: TransactionId) -> bool {
+        self.hub.certain(id, self.hub.outcome(id)) == Outcome::Unknown
     }
 
     async fn recall(&self, id: TransactionId) -> Result<(), RequestError> {
@@ -71,7 +75,7 @@ impl Service {
             // A stored transaction can be found without the history.
             let _ = inclusion::recall(&self.handle, &self.hub, id).await;
         }
-        if self.hub.outcome(id) == Outcome::Unknown {
+        if self.is_unknown(id) {
             let Some(stored) = self.submitter.find(id).await? else { return Ok(()) };
             stored.recall(&self.handle, &self.hub).await?;
         }

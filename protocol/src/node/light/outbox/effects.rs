@@ -35,8 +35,8 @@ pub(super) struct Effects {
     finished: VecDeque<Finished>,
     /// Unsettled rolls, each with the height at which its table was last checked.
     rolls: BTreeMap<(TableId, Round), Height>,
-    /// Rolls whose table has closed since, so that only their receipts have the dice.
-    at_closed_tables: BTreeSet<(TableId, Round)>,
+    /// Rolls whose table has closed or played on since, so that only their receipts have the dice.
+    past_rolls: BTreeSet<(TableId, Round)>,
 }
 
 #[derive(Debug)]
@@ -77,7 +77,7 @@ enum Search {
 
 impl Effects {
     pub(super) fn is_empty(&self) -> bool {
-        self.openings.is_empty() && self.rolls.is_empty() && self.at_closed_tables.is_empty()
+        self.openings.is_empty() && self.rolls.is_empty() && self.past_rolls.is_empty()
     }
 
     /// The number of openings being searched for.
@@ -112,7 +112,7 @@ impl Effects {
 
     /// Starts tracking a roll.
     pub(super) fn on_rolled(&mut self, table: TableId, round: Round) {
-        if self.rolls.len() + self.at_closed_tables.len() < MAX_ROLLS {
+        if self.rolls.len() + self.past_rolls.len() < MAX_ROLLS {
             self.rolls.insert((table, round), Height(0));
         }
     }
@@ -128,7 +128,7 @@ impl Effects {
         let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
         let entries = openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)));
         let receipt = |&(table, round)| Query::Receipt { table, round, player: None };
-        entries.map(Query::Entry).chain(self.at_closed_tables.iter().map(receipt))
+        entries.map(Query::Entry).chain(self.past_rolls.iter().map(receipt))
     }
 
     /// Handles the dice from a roll's receipt, or `None` if no peer has one.
@@ -138,7 +138,7 @@ impl Effects {
         round: Round,
         dice: Option<Dice>,
     ) -> Option<Notice> {
-        let was_tracked = self.at_closed_tables.remove(&(table, round));
+        let was_tracked = self.past_rolls.remove(&(table, round));
         dice.filter(|_| was_tracked).map(|dice| Notice::Settled { table, round, dice })
     }
 
@@ -216,11 +216,10 @@ impl Effects {
                 continue;
             }
             self.rolls.remove(&(table, round));
-            if entry.is_none() {
-                self.at_closed_tables.insert((table, round));
-            }
             if let Some(dice) = entry.and_then(|entry| entry.table.dice_of(round)) {
                 notices.push(Notice::Settled { table, round, dice });
+            } else {
+                self.past_rolls.insert((table, round));
             }
         }
         notices
