@@ -7,7 +7,6 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bitcraps_api::{Effect, RequestError};
-use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::event::{Action, Command, CommandError, CommandId, Notice};
 use bitcraps_protocol::node::{LightEvent, LightNode, LightOutput, SubmissionId, SubmitError};
 use bitcraps_protocol::time::Time;
@@ -33,11 +32,7 @@ impl Submissions {
         command: Command,
         slot: Slot<Answer>,
     ) {
-        use Operation::{Bet, Fund, OpenTable, Transfer};
-        let spends = matches!(
-            command,
-            Command::Operate(Bet { .. } | Transfer { .. } | Fund { .. } | OpenTable { .. })
-        );
+        let spends = matches!(&command, Command::Operate(it) if it.spending().is_some());
         match node.submit(now, command) {
             Ok(id) => drop(self.open.insert(id, (slot, spends))),
             Err(refusal) => slot.set(Some(Err(refusal.into()))),

@@ -221,6 +221,19 @@ pub enum AuthenticationError {
 }
 
 impl Operation {
+    /// The chips that a transfer, a bet or a deposit in a bank takes from its sender's balance.
+    #[doc(hidden)]
+    pub const fn spending(&self) -> Option<Chips> {
+        let (Self::Transfer { amount, .. }
+        | Self::Bet { amount, .. }
+        | Self::Fund { amount, .. }
+        | Self::OpenTable { bank: amount, .. }) = self
+        else {
+            return None;
+        };
+        Some(*amount)
+    }
+
     /// The first rules version that has it. Releases without that version cannot decode it.
     pub const fn min_rules(&self) -> u32 {
         match self {

@@ -167,6 +167,15 @@ async fn a_copy_from_before_the_retry_of_a_refused_key_does_not_pay_again() {
 }
 
 #[tokio::test]
+async fn a_light_node_signs_no_payment_from_an_empty_account() {
+    let (_cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+    pay(&player, "a", &to, 1000).await.unwrap();
+    let result = keyed(&player, "b").submit(transfer(&to, 1), true).await;
+    let Err(ClientError::Refused(error)) = result else { panic!("{result:?}") };
+    assert_eq!((error.code, error.effect(), error.id()), (Code::Refused, Effect::None, None));
+}
+
+#[tokio::test]
 async fn a_restarted_light_node_proves_a_payment_without_a_key() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
     let paid = cluster.members[1].execute(transfer(&to, 100)).await;

@@ -5,6 +5,7 @@ use bitcraps_protocol::chain::{
     Nonce, Operation, Rejection, SignedTransaction, TableId, Transaction, TransactionId,
 };
 use bitcraps_protocol::event::{Command, CommandError};
+use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
 use bitcraps_protocol::wire::limits;
 
@@ -33,8 +34,18 @@ pub(super) async fn sign(
         return ask::query(handle, sign).await?;
     }
     // Read first: a pending transaction may become final just after the account is proved.
-    let after_pending = ask::query_light(handle, |node| node.next_nonce(Nonce(0))).await?;
-    let (used, height) = used_nonce(handle).await?;
+    let (after_pending, is_idle) =
+        ask::query_light(handle, |node| (node.next_nonce(Nonce(0)), node.withdrawals().is_empty()))
+            .await?;
+    let (account, height) = own_account(handle).await?;
+    let used = account.nonce;
+    // Without a chip, no no-op could confirm the peers' refusal.
+    if account.balance.0 == 0
+        && is_idle
+        && let Some(amount) = operation.spending()
+    {
+        account.covers(amount).map_err(|error| CommandError::Rejected(error.into()))?;
+    }
     ask::query_light(handle, move |node| {
         (node.presign(operation, node.next_nonce(used).max(after_pending), lifetime), height)
     })
@@ -43,8 +54,12 @@ pub(super) async fn sign(
 
 /// The last nonce that this node's account has used, as of the returned final block.
 pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), RequestError> {
+    own_account(handle).await.map(|(account, height)| (account.nonce, height))
+}
+
+async fn own_account(handle: &Handle) -> Result<(Account, Height), RequestError> {
     let (height, account) = latest_account(handle, handle.status().peer).await?;
-    Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
+    Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?, height))
 }
 
 /// Whether an account can have been removed between these blocks. Its nonces restart if it is

@@ -410,18 +410,12 @@ impl Outbox {
         account: &Account,
         follower: &Follower,
     ) -> Option<Rejection> {
-        let (Operation::Transfer { amount, .. }
-        | Operation::Bet { amount, .. }
-        | Operation::Fund { amount, .. }
-        | Operation::OpenTable { bank: amount, .. }) = operation
-        else {
-            return None;
-        };
+        let amount = operation.spending()?;
         let known = self.accounts.get(&self.signer.peer())?;
         let is_current =
             known.height == follower.height() && self.sent.values().all(Sent::is_dormant);
         let is_believed = self.peers.values().all(|peer| peer.is_trusted(follower));
-        let error = account.covers(*amount).err()?;
+        let error = account.covers(amount).err()?;
         (account.balance == Chips(0) && is_current && !is_believed).then(|| error.into())
     }
 
