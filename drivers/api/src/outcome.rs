@@ -143,6 +143,10 @@ impl Outcomes {
         let Some(entry) = self.transactions.entries.get(&id) else { return Outcome::Unknown };
         let (height, table) = match &entry.end {
             None => return Outcome::Waiting,
+            Some(Err(Rejection::NonceUsed { .. })) if entry.is_ruled_out => {
+                let reason = "this nonce is already used by another transaction: send it again";
+                return Outcome::Failed { reason: reason.into() };
+            }
             Some(Err(reason)) => return Outcome::Failed { reason: reason.to_string() },
             Some(Ok(end)) => *end,
         };
@@ -241,6 +245,9 @@ mod tests {
         outcomes.note(&Notice::Failed { id, rejection });
         assert_eq!(outcomes.effect(id), Some(Effect::Unknown));
         outcomes.rule_out(id);
+        assert!(
+            matches!(outcomes.get(id), Outcome::Failed { reason } if reason.contains("by another"))
+        );
         assert_eq!(outcomes.effect(id), Some(Effect::None));
         outcomes.note(&Notice::Failed { id, rejection: Rejection::NoAccount });
         assert_eq!(outcomes.effect(id), Some(Effect::Unknown));

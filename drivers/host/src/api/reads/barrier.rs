@@ -145,6 +145,13 @@ fn submit(handle: &Handle, hub: &StdArc<Hub>, submitter: &Submitter) -> Attempt 
         match hub.settled(id, pin!(left_out)).await {
             _ if is_roll => Ok(None),
             Outcome::Final { height, .. } => Ok(Some(height)),
+            // A node that was behind has signed with an old nonce, and has caught up since.
+            Outcome::Failed { .. }
+                if !before.light
+                    && hub.cause(id).is_some_and(|it| it.is(CauseCode::NONCE_USED)) =>
+            {
+                Ok(None)
+            }
             Outcome::Failed { reason } => Err(explain(hub.failure(id, reason))),
             Outcome::Waiting | Outcome::Unknown => Ok(None),
         }
