@@ -186,8 +186,18 @@ impl AddressBook {
     fn end(&mut self, now: Time, endpoint: &Endpoint, ending: Ending, rng: &mut Rng) {
         let Some(entry) = self.entries.get(endpoint) else { return };
         let pace = self.pace(now, endpoint, entry);
+        let is_host = self.validators.len() == 1 && self.validators.first() == entry.peer.as_ref();
+        let may_forgive = is_host
+            && ending == Ending::Lost
+            && entry.refusals == 0
+            && self.is_cheap_and_trusted(endpoint, entry);
         if let Some(entry) = self.entries.get_mut(endpoint) {
             entry.end(now, ending, pace, rng);
+            // One short-lived link to the only validator is more likely a second outage than a refusal.
+            if may_forgive && entry.refusals == 1 {
+                entry.rests_until = now;
+                entry.state = State::Idle { until: now + jittered(LONGEST_OF_VALIDATORS, rng) };
+            }
         }
     }
 
@@ -616,12 +626,12 @@ mod tests {
         let mut now = Time::ZERO + Duration::from_secs(5);
         book.failed(now, &at, rng);
         assert_eq!(waits(&book, now), Some(0));
-        for is_wanted in [true, false] {
+        for (is_wanted, most) in [(true, 2_000), (false, 15_000)] {
             book.linked(now, &at, LinkId(1));
             book.met(LinkId(1), PeerId([1; 32]));
             now = now + Duration::from_secs(2);
             book.unlinked(now, LinkId(1), Ending::Lost, rng);
-            assert_within(waits(&book, now), 15_000);
+            assert_within(waits(&book, now), most);
             assert_eq!(book.is_lost_validator(&at, &book.entries[&at]), is_wanted);
         }
     }

@@ -77,8 +77,8 @@ fn redials(validators: usize, rng: &mut Rng) -> Result<()> {
     let link = wires.link([0, 1], None)?;
     wires.wait_ms(100)?;
     wires.unlink(link)?;
-    // Only between validators can this be no refusal.
-    let bounds = if validators == 2 { 0..=max_ms } else { MAX_BACKOFF_MS / 2..=MAX_BACKOFF_MS };
+    // Between validators this is no refusal, and a guest forgives its host once.
+    let bounds = if validators > 0 { 0..=max_ms } else { MAX_BACKOFF_MS / 2..=MAX_BACKOFF_MS };
     expect_report(wires, 0, "the redial of a short-lived link", bounds, is_dial)?;
 
     let link = wires.link([0, 1], None)?;
