@@ -23,6 +23,9 @@ impl Node {
                     Some(Entry::Decided(decided)) => Some(decided),
                     Some(_) | None => None,
                 };
+                if decided.is_none() {
+                    self.sync.on_missing_block(height);
+                }
                 self.gather_leaves(height, decided.as_ref());
                 self.serve_deferred_queries(height, decided.as_ref());
                 self.consensus.handle(self.now, consensus::Input::Loaded { height, decided });

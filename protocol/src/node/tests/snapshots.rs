@@ -96,6 +96,27 @@ fn pruned_peer_forces_state_sync() {
 }
 
 #[test]
+fn a_requested_snapshot_is_served_if_the_blocks_below_it_are_gone() {
+    // Without and with an older regular snapshot.
+    for (interval, height) in [(1024, 1), (32, 33)] {
+        let mut net = network_with(interval, 1, height);
+        net.deliver(0, Event::SnapshotWanted);
+        play(&mut net);
+        let requested = *snapshots(&net, 0).last().unwrap();
+        assert!(!requested.0.is_multiple_of(interval));
+        for record in &mut net.hosts[0].journal {
+            if matches!(record.label, Label::Block(height) if height <= requested) {
+                record.label = Label::Plain;
+            }
+        }
+        net.linked = |one, other| one.max(other) < 4 || one.min(other) == 0;
+        net.start(4);
+        net.wait_until(7 * SECOND, |net| snapshots(net, 4).contains(&requested));
+        net.assert_equal_states();
+    }
+}
+
+#[test]
 fn a_download_finishes_although_newer_snapshots_appear_meanwhile() {
     let mut net = network_with(2, 1, 8);
     for record in &mut net.hosts[0].journal {

@@ -110,6 +110,10 @@ impl StateSync {
         self.snapshots.request();
     }
 
+    pub(super) fn on_missing_block(&mut self, height: Height) {
+        self.snapshots.on_missing_block(height);
+    }
+
     pub(super) const fn newest_snapshot(&self) -> Option<Height> {
         self.snapshots.newest()
     }

@@ -1,7 +1,7 @@
 //! Creates snapshots of the state and serves them to peers.
 //!
-//! A node creates one at regular heights, for itself and for peers that are far behind, and one for
-//! itself alone whenever the driver requests it. A snapshot is written to the journal once its
+//! A node creates one at regular heights, for itself and for peers that are far behind, and another
+//! whenever the driver requests it. A snapshot is written to the journal once its
 //! block can be proved final. The next start does not re-execute the blocks below it.
 
 use alloc::collections::{BTreeSet, VecDeque};
@@ -68,6 +68,8 @@ pub(crate) struct Snapshots {
     newest: Option<Height>,
     /// Oldest first.
     served: VecDeque<Served>,
+    /// The newest one at another height, if it is newer than those.
+    reserve: Option<Served>,
     /// Links whose peer has announced that it reads slices. Bounded by the number of links.
     slice_readers: BTreeSet<LinkId>,
 }
@@ -100,6 +102,7 @@ impl Snapshots {
             is_next: false,
             newest: None,
             served: VecDeque::new(),
+            reserve: None,
             slice_readers: BTreeSet::new(),
         }
     }
@@ -211,10 +214,24 @@ impl Snapshots {
 
     /// Serves a snapshot to peers, if other nodes create the same one.
     pub(super) fn serve(&mut self, certified: Certified, state: State) {
-        if !self.is_due_at(certified.header.height) {
-            return;
+        let is_regular = self.is_due_at(certified.header.height);
+        self.reserve = Some(Served { certified, state, read_at: None });
+        if is_regular {
+            self.serve_reserve();
         }
-        self.served.push_back(Served { certified, state, read_at: None });
+    }
+
+    /// Serves the reserve if no other snapshot gets a peer past a block that the journal lacks. A
+    /// restored or pruned journal can begin at any height.
+    pub(super) fn on_missing_block(&mut self, height: Height) {
+        let covers = |it: &Served| it.certified.header.height >= height;
+        if !self.served.back().is_some_and(covers) && self.reserve.as_ref().is_some_and(covers) {
+            self.serve_reserve();
+        }
+    }
+
+    fn serve_reserve(&mut self) {
+        self.served.extend(self.reserve.take());
         self.evict();
     }
 
