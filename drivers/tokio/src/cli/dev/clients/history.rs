@@ -1,4 +1,4 @@
-//! What the clients asked and were told, and the chain to compare it with. This is the format of
+//! The clients' requests and responses, and the chain to compare them with. This is the format of
 //! `--save-history`. Times are microseconds since the start of the run, on one monotonic clock.
 
 use std::collections::BTreeMap;
