@@ -9,6 +9,7 @@ mod deferred;
 mod epochs;
 mod gathering;
 mod guards;
+mod proof_cases;
 mod rules;
 mod schedules;
 mod serving;
