@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anyhow::ensure;
 use bitcraps_sim::canary::{self, AnyCanary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
+use bitcraps_sim::scenario::suggest_flaw;
 
 use super::junit::{Case, Junit};
 use super::{files, print_line};
@@ -30,7 +31,8 @@ pub(super) fn hunt(
 ) -> anyhow::Result<u8> {
     let chosen: Vec<AnyCanary> =
         canary::all().filter(|it| name.is_none_or(|name| it.name == name)).collect();
-    ensure!(!chosen.is_empty(), "there is no canary {:?}", name.unwrap_or_default());
+    let name = name.unwrap_or_default();
+    ensure!(!chosen.is_empty(), "there is no canary {name:?}: {}", suggest_flaw(name));
     junit.begin("canary")?;
     if !json {
         print_line(&header(shrink))?;

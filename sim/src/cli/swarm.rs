@@ -16,7 +16,7 @@ use bitcraps_sim::swarm;
 use bitcraps_sim::verdict::Requested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds, shard};
+use super::flags::{RunFlags, seeds, shard, warn_of_size};
 use super::junit::Junit;
 use super::progress::Progress;
 use super::results::{Results, failure_name};
@@ -82,6 +82,7 @@ impl Swarm {
         let options = options.with_newest_rules();
         let config = |seed| options.config(seed).with_context(|| format!("seed {seed}"));
         swarm.seeds().take(CHECKED_SEEDS).try_for_each(|seed| config(seed).map(drop))?;
+        config(self.seeds.0).iter().for_each(warn_of_size);
         files::check(self.flags.file(), &[self.json.as_deref(), self.junit.path()])?;
         files::check_directory(self.keep.as_deref())?;
         self.junit.begin("swarm")?;
@@ -112,7 +113,9 @@ impl Swarm {
 
         let seeds = swarm.seeds().take_while(|seed| lock(&session).start(*seed));
         let run = |seed| {
-            let outcome = config(seed)?.run();
+            let config = config(seed)?;
+            let mut outcome = config.run();
+            outcome.report.ineffective_faults.extend(options.share_warning(&config));
             lock(&session).finish(outcome)
         };
         let result = swarm::in_parallel(self.jobs, seeds, run, Ok);

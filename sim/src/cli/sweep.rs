@@ -14,7 +14,7 @@ use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
 use bitcraps_sim::tested::Tested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds};
+use super::flags::{RunFlags, seeds, warn_of_size};
 use super::junit::{Junit, Suite};
 use super::progress::Progress;
 use super::{files, print, print_line};
@@ -60,6 +60,7 @@ impl Sweep {
         );
         let varied = parameter.variants(&self.flags.resolve()?, self.values.as_deref())?;
         let varied = with_common_rules(varied);
+        varied.iter().flat_map(|(_, it)| it.config(self.seeds.0)).for_each(|it| warn_of_size(&it));
         files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg), self.junit.path()])?;
         files::check_directory(self.keep.as_deref())?;
         self.junit.begin("sweep")?;
@@ -99,7 +100,10 @@ impl Sweep {
         let runs =
             (first..=last).flat_map(|seed| (0..varied.len()).map(move |index| (index, seed)));
         let run = |(index, seed): (usize, u64)| {
-            let outcome = varied[index].1.config(seed)?.run();
+            let options = &varied[index].1;
+            let config = options.config(seed)?;
+            let mut outcome = config.run();
+            outcome.report.ineffective_faults.extend(options.share_warning(&config));
             if let Some(failure) = FailedRun::of(&outcome) {
                 let path = self.kept(varied[index].0, seed);
                 failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;

@@ -5,6 +5,7 @@ use bitcraps_protocol::keyring;
 use bitcraps_protocol::wire::limits::GENESIS_ALLOCATIONS;
 
 use super::RunConfig;
+use super::size::fits_in_memory;
 use crate::topology::Topology;
 use crate::world::LIGHT_LINKS;
 
@@ -17,6 +18,14 @@ const MAX_FULL_NODES: usize = 4_000;
 
 /// Number of links above which any other network gets a warning. Only thousands of relays exceed it.
 const MANY_LINKS: u64 = 10_000_000;
+
+/// The approximate memory of a run's parts, fitted to the measurements in `benches/README.md`.
+const FULL_NODE_BYTES: u64 = 1_500_000;
+const OTHER_NODE_BYTES: u64 = 150_000;
+const LINK_BYTES: u64 = 10_000;
+
+/// The memory limit of a Linux container: a number of bytes, or `max`.
+const CONTAINER_LIMIT: &str = "/sys/fs/cgroup/memory.max";
 
 impl RunConfig {
     /// Returns the nodes that start with chips, if the genesis has room for all of them. Every other
@@ -73,6 +82,26 @@ impl RunConfig {
         let links = self.max_links();
         (links > MANY_LINKS)
             .then(|| format!("up to {links} links may exhaust the memory: lower --relays"))
+    }
+
+    /// Returns a warning if a run is estimated to need more memory than this process can get. It
+    /// depends on the machine, so it is not part of a report.
+    #[doc(hidden)]
+    pub fn memory_warning(&self) -> Option<String> {
+        let nodes = self.node_count() as u64;
+        let full = self.full_node_count() as u64;
+        let links = self.max_links().min(self.views.map_or(u64::MAX, |it| nodes * u64::from(it)));
+        let bytes = full * FULL_NODE_BYTES + (nodes - full) * OTHER_NODE_BYTES + links * LINK_BYTES;
+        let limit = std::fs::read_to_string(CONTAINER_LIMIT).unwrap_or_default();
+        let fits = bytes <= limit.trim().parse().unwrap_or(u64::MAX)
+            && usize::try_from(bytes).is_ok_and(fits_in_memory);
+        (!fits).then(|| {
+            format!(
+                "{nodes} nodes need roughly {} MB of memory, more than this process can get, so \
+                 the run may abort: simulate fewer nodes, or give it more memory",
+                bytes / 1_000_000
+            )
+        })
     }
 
     /// Estimates the number of links from above, without drawing them.

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::RunConfig;
 use super::size::JsonSize;
+use crate::scenario::KEYS;
 use crate::verdict::Requested;
 
 /// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
@@ -172,22 +173,42 @@ struct Envelope<C, D = C> {
 /// Parses JSON as people write it, and also returns the warnings about its text.
 fn parse(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
     if text.len() > TEXT_BYTES {
-        return Ok((parse_large(text)?, Vec::new()));
+        return parse_large(text);
     }
     let document = Document::read(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
-    let Document { json, warnings } =
+    let Document { json, mut warnings } =
         document.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
     let value = serde_json::from_slice(&json).map_err(|error| anyhow!(describe(&error)));
-    Ok((value.context("this is not JSON")?, warnings))
+    let value: Value = value.context("this is not JSON")?;
+    if let Some(fields) = value.as_object().filter(|it| it.contains_key("config")) {
+        warnings.extend(misplaced(fields.keys(), value["views"].is_number()));
+    }
+    Ok((value, warnings))
+}
+
+/// Returns a warning for each setting among the keys beside `config`. A report has `views` of its
+/// own, which is not a number.
+fn misplaced<'a>(keys: impl Iterator<Item = &'a String>, sets_views: bool) -> Vec<String> {
+    let warning = |key: &String| {
+        let option = key.replace('_', "-");
+        let advice = if field_names().contains(&key.as_str()) {
+            "set it inside \"config\"".to_owned()
+        } else {
+            format!("use --{}", KEYS.split(' ').find(|it| *it == option)?)
+        };
+        Some(format!("{key}: ignored beside \"config\": {advice}"))
+    };
+    keys.filter(|key| *key != "views" || sets_views).filter_map(warning).collect()
 }
 
 /// Parses JSON that a program wrote. A [`Value`] takes dozens of times the size of its text, so
 /// only the configuration is kept, and only after its size and field names are checked.
-fn parse_large(text: &str) -> anyhow::Result<Value> {
+fn parse_large(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
     type Fields = BTreeMap<String, IgnoredAny>;
     let wrong = "this is not a configuration, report or saved run: check the file name";
     let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
     let is_nested = fields.contains_key("config");
+    let beside = misplaced(fields.keys(), false);
     if is_nested {
         let sizes: Envelope<JsonSize> = serde_json::from_str(text).context(wrong)?;
         [sizes.config, sizes.digest, sizes.version].iter().try_for_each(JsonSize::check)?;
@@ -198,10 +219,10 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
     }
     if is_nested {
         let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
-        return Ok(serde_json::to_value(envelope)?);
+        return Ok((serde_json::to_value(envelope)?, beside));
     }
     serde_json::from_str::<JsonSize>(text)?.check()?;
-    serde_json::from_str(text).context("this is not JSON")
+    Ok((serde_json::from_str(text).context("this is not JSON")?, Vec::new()))
 }
 
 /// Returns the names of all fields of a configuration. Its JSON omits some while they are empty.

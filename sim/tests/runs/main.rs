@@ -7,6 +7,7 @@ mod deploy;
 mod diagnosis;
 mod extensions;
 mod isolated;
+mod mistakes;
 mod networks;
 mod regressions;
 mod reports;

@@ -8,6 +8,7 @@
 //! ```
 
 mod ambiguous;
+mod mistakes;
 mod newest;
 mod options;
 mod plain;
@@ -24,9 +25,11 @@ use toml_parser::lexer::TokenKind;
 
 use super::size::fits_in_memory;
 
+#[doc(hidden)]
+pub use mistakes::suggest_flaw;
 pub(crate) use newest::dealer_flaw;
 pub use options::NetworkOptions;
-pub(crate) use options::parse_timeline;
+pub(crate) use options::{KEYS, parse_timeline};
 pub use timeline::Timeline;
 
 #[doc(hidden)]

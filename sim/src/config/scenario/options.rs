@@ -46,10 +46,10 @@ const RADIO_EVERY_MS: u64 = 500;
 const AGAINST_CHANGES: [&str; 2] = ["misplaced-body", "early-deal"];
 
 /// The keys of a scenario file.
-const KEYS: &str = "seed profile nodes players light relays hostile-players byzantine strategy \
-    flaw scale script topology views latency datagram clear sealed stand-in scheduler private exclusions \
-    changes gathers-from until rolls blocks crashes absent cuts loss loss-ppm rotten dice-key \
-    tables every timeline rules upgrade";
+pub(crate) const KEYS: &str = "seed profile nodes players light relays hostile-players \
+    byzantine strategy flaw scale script topology views latency datagram clear sealed stand-in \
+    scheduler private exclusions changes gathers-from until rolls blocks crashes absent cuts loss \
+    loss-ppm rotten dice-key tables every timeline rules upgrade";
 
 /// Options that describe a network.
 #[derive(Clone, Debug, Default, Args)]
@@ -85,7 +85,7 @@ pub struct NetworkOptions {
     /// Number of hostile players; they run full nodes
     #[arg(long, value_name = "PLAYERS")]
     pub hostile_players: Option<u16>,
-    /// Number of hostile validators, or their share, such as 33%
+    /// Number of hostile validators, or their share, such as 33%, which is rounded down
     #[arg(long, value_parser = units::amount)]
     pub byzantine: Option<Amount>,
     /// Strategy of the hostile validators; see `strategies`. Adds whatever the strategy requires,
@@ -139,7 +139,7 @@ pub struct NetworkOptions {
     /// Number of validator changes; players join and leave the validator set
     #[arg(long)]
     pub changes: Option<u16>,
-    /// Rules version with which the network starts: 1 to 4 [default: the newest; 1 with --upgrade, a
+    /// Rules version with which the network starts: 1 to 5 [default: the newest; 1 with --upgrade, a
     /// dealt dice key or more than 128 validators]
     #[arg(long, value_name = "VERSION")]
     pub rules: Option<u32>,
@@ -217,6 +217,7 @@ impl NetworkOptions {
         self.set_links(&mut config)?;
         self.set_faults(&mut config)?;
         self.set_scheduler(&mut config);
+        super::mistakes::check_flaws(&config)?;
         config.check()?;
         Ok(config)
     }
