@@ -44,6 +44,7 @@ const GROUPS = [
       ['process', 'start or stop', '#1f2937', 'tick'],
       ['note', 'note', '#0e8f9c', 'diamond'],
       ['fault', 'fault', '#b45309', 'diamond'],
+      ['accusation', 'first accusation', COLOURS.danger, 'triangle'],
     ],
   ],
   [

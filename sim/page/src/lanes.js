@@ -15,7 +15,7 @@ const MAX_ARROWS = 1500;
 const MAX_MARKS = 5000;
 
 /** The events that are still drawn when there is no room for all. */
-const MAJOR_EVENTS = new Set(['propose', 'nullify', 'rolled', 'fault']);
+const MAJOR_EVENTS = new Set(['accusation', 'propose', 'nullify', 'rolled', 'fault']);
 
 /** The lowest row that has its own label, in pixels. */
 const LABELLED_ROW = 11;
@@ -189,7 +189,7 @@ function drawEvent(scene, item) {
   const radius = clamp(viewport.rowHeight / 5, 2, 4);
   const shift = Math.min(viewport.rowHeight / 3.5, 11);
   const isVote = ['propose', 'notarize', 'finalize', 'nullify'].includes(item.kind);
-  const isBelow = ['rolled', 'note', 'fault'].includes(item.kind);
+  const isBelow = ['rolled', 'note', 'fault', 'accusation'].includes(item.kind);
   const x = viewport.x(item.at);
   const y = viewport.y(run.rowOf(item.node ?? 0) + 0.5) + (Number(isBelow) - Number(isVote)) * shift;
   drawShape(context, kindOf(item.kind), x, y, radius);

@@ -3,6 +3,7 @@
 import { drawCharts, drawMilestones } from './charts.js';
 import { byId, clamp, formatTime } from './format.js';
 import { showHeader, showLegend } from './header.js';
+import { showHighlights } from './highlights.js';
 import { drawLanes, renderHeat } from './lanes.js';
 import { Run } from './run.js';
 import { showDetails, showList } from './sidebar.js';
@@ -299,6 +300,7 @@ function start() {
   // Each node gets at least one pixel, up to a height that still fits a large screen.
   byId('frame').style.minHeight = `${LANES_TOP + clamp(nodes.length, 160, 600) + 6}px`;
   showHeader(app.run);
+  showHighlights(app.run, (item) => app.zoomTo(item));
   showLegend(app.run, app.hidden, () => app.filter());
   listenToPointer(app);
   listenToKeys(app);

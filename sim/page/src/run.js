@@ -7,6 +7,8 @@ import { formatDuration } from './format.js';
 /** Largest network whose rows are in the order of their nodes. Larger ones group hostile nodes. */
 const UNGROUPED_NODES = 40;
 
+const FAULTS_END = 'Faults end. Honest validators that recovery does not need are stopped.';
+
 const ROLE_NAMES = { validator: 'validator', player: 'player', light: 'light node', relay: 'relay' };
 
 /** Values of a message's `delivery`. Higher ones are the reasons why it was lost. */
@@ -39,9 +41,12 @@ export class Run {
         `${data.violation.check}: ${data.violation.message}`,
       );
     this.items = [...eventItems(data), ...data.messages.rows.map((row) => messageItem(data, row))];
+    this.faultsEnd = data.healed === null ? null : eventItem('fault', data.healed, null, FAULTS_END);
+    if (this.faultsEnd) this.items.unshift(this.faultsEnd);
     if (this.violation) this.items.push(this.violation);
     this.items.sort((one, other) => one.at - other.at);
     this.samples = sampleItems(data);
+    this.firstRolls = data.rolls.map(([at, node, dice]) => eventItem('rolled', at, node, `Dice ${dice.join(' and ')}`));
   }
 
   /** @param {number} node */
@@ -110,7 +115,7 @@ export class Run {
    * @param {Item} item
    */
   line(item) {
-    if (!item.row) return item.node === null ? item.text : `${item.node}: ${item.text}`;
+    if (!item.row) return item.node === null ? item.text : `node ${item.node}: ${item.text}`;
     const lost = item.row[4] > IN_FLIGHT ? ' (not delivered)' : '';
     return `${item.node} → ${item.row[2]}${lost}: ${item.text}`;
   }
@@ -140,12 +145,11 @@ function eventItems(data) {
     return eventItem(kind, at, node, `${verb} ${block && `block ${block} in `}view ${view}`);
   });
   const faults = data.faults.map(([at, node, text]) => eventItem('fault', at, node, text));
-  if (data.healed !== null) {
-    const text = 'Faults end. Honest validators that recovery does not need are stopped.';
-    faults.push(eventItem('fault', data.healed, null, text));
-  }
   const notes = data.notes.map(([at, node, text]) => eventItem('note', at, node, text));
-  return [...faults, ...steps, ...votes, ...notes];
+  const accusations = data.accusations.map(([at, node, accused, offence]) =>
+    eventItem('accusation', at, node, `proves that node ${accused} ${offence}`),
+  );
+  return [...faults, ...accusations, ...steps, ...votes, ...notes];
 }
 
 /**

@@ -13,6 +13,8 @@
  * @property {[node: number, from: number, to: number][]} outages
  * @property {{ from: number, to: number, nodes: number[] }[]} partitions
  * @property {[at: number, node: number | null, text: string][]} faults
+ * @property {[at: number, node: number, accused: number, offence: string][]} accusations The first of each node.
+ * @property {[at: number, node: number, dice: [number, number]][]} rolls The first that were settled.
  * @property {[at: number, node: number, kind: string, view: number][]} steps
  * @property {[at: number, node: number, kind: string, view: number, block: string][]} votes
  * @property {[at: number, node: number, text: string][]} notes

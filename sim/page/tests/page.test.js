@@ -76,6 +76,23 @@ test('a run without a settled roll is not shown as passed', async (t) => {
   assert.equal(await page.innerText('#result'), 'Incomplete');
 });
 
+test('the page opens with links to its faults, accusations and rolls', async (t) => {
+  write(
+    'story.toml',
+    'strategy = "equivocate"\nstand-in = true\nrolls = 2\nuntil = "2s"\ntimeline = "at 1s crash 2 for 0.2s"',
+  );
+  const report = simulate('run story.toml --html story.html', 0);
+  const [, accused] = report.match(/accused, with evidence: (node \d)\n/) ?? [];
+  await open(t, page, 'story.html');
+  const row = (index = 0) => page.locator('#highlights dd').nth(index).getByRole('button');
+  assert.deepEqual(await row(0).allInnerTexts(), ['1.000 s node 2: Crash', '1.200 s node 2: Restart']);
+  assert.match(await row(2).first().innerText(), / s Dice [1-6] and [1-6]$/);
+  const whole = await drawn(page);
+  await row(1).click();
+  assert.ok((await drawn(page)).span < whole.span / 10);
+  assert.match(await page.innerText('#details h2'), new RegExp(`^proves that ${accused} `));
+});
+
 test('the wheel, dragging and the keys zoom and pan', async (t) => {
   await open(t, page, 'passed.html');
   assert.equal(await page.innerText('#result'), 'Passed');
@@ -226,6 +243,7 @@ test('text from the run stays text, and the offered file can be downloaded', asy
   const [data, save] = dataOf('passed.html');
   data.violation = { at: 0, check: markup, place: 0, message: markup };
   data.notes = [[0, 0, markup]];
+  data.accusations = [[0, 0, 1, markup]];
   data.messages.contents.forEach((it) => Object.assign(it, { summary: markup, fields: markup }));
   Object.assign(data.header, { setup: [markup], config: markup, pause: markup, vacuous: [markup] });
   data.header.repeat = { command: markup, file: ['offered.sim', markup] };
@@ -236,7 +254,7 @@ test('text from the run stays text, and the offered file can be downloaded', asy
     await page.keyboard.press('n');
     await drawn(page);
   }
-  for (const id of ['#violation', '#setup', '#warnings', '#command', '#details pre', '#list']) {
+  for (const id of ['#violation', '#setup', '#warnings', '#highlights', '#command', '#details pre', '#list']) {
     assert.ok((await page.innerText(id)).includes(markup), id);
   }
   assert.equal(await page.locator('img, #injected').count(), 0);

@@ -404,10 +404,19 @@ impl Checks {
         }
     }
 
+    /// Returns the node that has this index among the validators of the epoch of `node`.
+    pub(crate) fn validator_node(
+        &mut self,
+        node: usize,
+        validator: ValidatorIndex,
+    ) -> Option<usize> {
+        self.terms.at(node).place(validator)
+    }
+
     /// Checks a node's accusation of a validator.
     pub fn accused(&mut self, now: Time, node: usize, validator: ValidatorIndex, what: &str) {
         self.evidences.accused(node, validator);
-        let accused = self.terms.at(node).place(validator);
+        let accused = self.validator_node(node, validator);
         self.caught.accused.extend(accused.filter(|it| self.byzantine.contains(it)));
         if accused.is_none_or(|accused| !self.faulty.contains(&accused)) {
             let message = format!("sound validator {validator} is accused: it {what}");

@@ -58,7 +58,10 @@ pub(super) fn attacks(report: &RunReport, caught: &Caught) -> String {
     let mut text =
         format!("tried: {tried}\ncaught: {distinct} of {}\n", counted(hostile, "hostile node"));
     let line = |nodes: &BTreeSet<usize>, how| {
-        format!("  {how}: {}\n", listed(nodes.iter(), nodes.len() as u64))
+        format!(
+            "  {how}: {}\n",
+            listed(nodes.iter().map(|node| format!("node {node}")), nodes.len() as u64)
+        )
     };
     for (nodes, how) in [
         (&caught.accused, "accused, with evidence"),

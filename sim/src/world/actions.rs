@@ -249,6 +249,9 @@ impl World {
                 self.recorder.say(self.now, node, || format!("accuses {validator}: it {what}"));
                 if sound {
                     self.checks.accused(self.now, node, validator, what);
+                    if let Some(accused) = self.checks.validator_node(node, validator) {
+                        self.recorder.accused(self.now, node, accused, what);
+                    }
                 }
             }
             Notice::Misbehaved { peer, fault, .. } => {

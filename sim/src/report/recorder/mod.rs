@@ -409,10 +409,19 @@ impl Recorder {
         } else if let Notice::Settled { table, round, dice } = notice
             && overview.settle(*table, *round)
         {
+            overview.keep_dice(now.as_micros(), node, dice.faces());
             let (table, round, (first, second)) = (table.0, round.0, dice.faces());
             self.say(now, node, || {
                 format!("settles round {round} at table {table}: dice {first} and {second}")
             });
+        }
+    }
+
+    /// Records that a sound node has evidence against another.
+    pub(crate) fn accused(&mut self, now: Time, node: usize, accused: usize, what: &'static str) {
+        if let Some(Timeline { overview, .. }) = &mut self.timeline {
+            let accusation = (now.as_micros(), node as u16, what);
+            overview.accusations.entry(accused as u16).or_insert(accusation);
         }
     }
 

@@ -21,6 +21,9 @@ const MAX_SAMPLES: usize = 4_096;
 /// Number of proposals that are remembered until their block is final.
 const MAX_PROPOSALS: usize = 256;
 
+/// Number of rolls that are kept from the start of a run.
+const FIRST_ROLLS: usize = 6;
+
 /// The state of the network at one time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Column {
@@ -58,6 +61,10 @@ pub struct Overview {
     pub(crate) to_dice: Series,
     /// Number of rolls that were settled on the chain.
     pub(crate) settled: u64,
+    /// The time, the first node and the dice of the first of those.
+    pub(crate) first_rolls: Vec<(u64, u16, (u8, u8))>,
+    /// The first accusation of each node: its time, the accuser and the offence.
+    pub(crate) accusations: BTreeMap<u16, (u64, u16, &'static str)>,
     last_settled: BTreeMap<TableId, Round>,
     proposals: VecDeque<(BlockHash, u64)>,
 }
@@ -72,6 +79,8 @@ impl Default for Overview {
             to_final: Series::default(),
             to_dice: Series::default(),
             settled: 0,
+            first_rolls: Vec::new(),
+            accusations: BTreeMap::new(),
             last_settled: BTreeMap::new(),
             proposals: VecDeque::new(),
         }
@@ -120,6 +129,13 @@ impl Overview {
             self.blocks.push(Sample { at: now, latency_us: now.saturating_sub(*proposed) });
         }
         self.reached(now, node, height);
+    }
+
+    /// Keeps the dice of a newly settled roll, if it is among the first.
+    pub(super) fn keep_dice(&mut self, now: u64, node: usize, faces: (u8, u8)) {
+        if self.first_rolls.len() < FIRST_ROLLS {
+            self.first_rolls.push((now, node as u16, faces));
+        }
     }
 
     /// Records that a roll is settled at a node. Returns whether no node has reported it before.

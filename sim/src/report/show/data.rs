@@ -38,6 +38,10 @@ pub(super) struct Data<'a> {
     partitions: Vec<Partition<'a>>,
     /// Time, node and description.
     faults: Vec<(u64, Option<u16>, String)>,
+    /// Time, accuser, accused node and offence.
+    accusations: Vec<(u64, u16, u16, &'static str)>,
+    /// Time, node and dice of the first settled rolls.
+    rolls: &'a [(u64, u16, (u8, u8))],
     /// Time, node, kind and view.
     steps: Vec<(u64, u16, &'static str, u64)>,
     /// Time, node, kind, view and block.
@@ -99,6 +103,7 @@ impl<'a> Data<'a> {
         let nodes = nodes(&report.config);
         let overview = &timeline.overview;
         let (from, to) = timeline.span;
+        let accusations = overview.accusations.iter();
         Self {
             header,
             end,
@@ -111,6 +116,10 @@ impl<'a> Data<'a> {
             outages: outages(timeline, end),
             partitions: partitions(timeline, end),
             faults: faults(report, timeline),
+            accusations: accusations
+                .map(|(node, (at, by, what))| (*at, *by, *node, *what))
+                .collect(),
+            rolls: &overview.first_rolls,
             steps: steps(timeline),
             votes: votes(timeline),
             notes: &timeline.said,

@@ -22,7 +22,7 @@ const TEMPLATE: &str = include_str!("../../../page/src/page.html");
 const STYLE: &str = include_str!("../../../page/src/page.css");
 
 /// The page's JavaScript modules, each after those that it imports.
-const MODULES: [&str; 10] = [
+const MODULES: [&str; 11] = [
     include_str!("../../../page/src/format.js"),
     include_str!("../../../page/src/kinds.js"),
     include_str!("../../../page/src/run.js"),
@@ -32,6 +32,7 @@ const MODULES: [&str; 10] = [
     include_str!("../../../page/src/lanes.js"),
     include_str!("../../../page/src/header.js"),
     include_str!("../../../page/src/sidebar.js"),
+    include_str!("../../../page/src/highlights.js"),
     include_str!("../../../page/src/main.js"),
 ];
 
