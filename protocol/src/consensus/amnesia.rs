@@ -39,8 +39,9 @@ pub enum JournalState {
     /// An earlier journal was lost, and the operator has allowed the validator to vote anyway.
     /// Pass it only at the start for which the operator chose it, and `Lost` afterwards.
     Overridden,
-    /// The journal looks complete. If it records that votes are missing, the operator has allowed
-    /// the validator to vote anyway. Pass it only at the start for which the operator chose it.
+    /// The journal looks complete, but may be an old copy or record that votes are missing. The
+    /// operator has allowed the validator to vote anyway. Pass it only at the start for which the
+    /// operator chose it.
     Accepted,
 }
 
@@ -136,8 +137,13 @@ impl Consensus {
         if journal_state == JournalState::Lost && !is_covered && !self.overridden {
             self.is_unsure = true;
         }
+        self.jump.has_complete_journal =
+            matches!(journal_state, JournalState::Known | JournalState::Accepted);
         if matches!(journal_state, JournalState::Overridden | JournalState::Accepted) {
             self.jump.consent(self.now);
+            if self.may_be_unnoticed_copy() {
+                return self.override_loss();
+            }
         }
         // The blocks that an observer lacks may make it a validator.
         if self.overridden || self.signer.is_none() && journal_state != JournalState::Overridden {
@@ -152,6 +158,17 @@ impl Consensus {
         }
     }
 
+    /// J1: whether this validator would vote at once, even if its journal were an old copy. One of
+    /// up to three doubts every restart, and one that is recovering keeps its bar.
+    fn may_be_unnoticed_copy(&self) -> bool {
+        let is_free = match self.memory {
+            Memory::Intact => true,
+            Memory::Asking { .. } | Memory::Barred { maximum: UNKNOWN } => false,
+            Memory::Barred { maximum } => self.tree.root().view > maximum.next(),
+        };
+        is_free && self.signer.is_some() && self.validators.faults() > 0 && self.jump.is_restart()
+    }
+
     fn override_loss(&mut self) {
         self.overridden = true;
         self.jump.require(Doubt::Loss);
@@ -163,10 +180,12 @@ impl Consensus {
     /// Checks a received vote that is signed with this node's key. Own votes are journaled and
     /// counted before they are sent, so an unknown one was cast by another process or before the
     /// journal was lost, and starts recovery. Votes that a known loss explains are ignored, as are
-    /// all votes after an operator override.
+    /// all votes after an operator override, unless that may have been a mere precaution.
     pub(super) fn check_own_vote(&mut self, vote: &Vote) {
         let mine = self.index() == Some(vote.voter);
-        if mine && !self.overridden && self.may_vote_in(vote.view()) && !self.is_counted(vote) {
+        let is_precaution = self.jump.has_complete_journal && self.validators.faults() > 0;
+        let is_excused = self.overridden && !is_precaution;
+        if mine && !is_excused && self.may_vote_in(vote.view()) && !self.is_counted(vote) {
             self.on_impersonation();
         }
     }

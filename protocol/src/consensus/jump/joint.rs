@@ -187,7 +187,11 @@ impl Consensus {
 
     /// Whether it may still get more blocks, which the others would jump without.
     pub(super) fn withholds_offer(&self) -> bool {
-        self.is_restored() && self.now < self.jump.resumed_at + GRACE || self.fetches_lost_blocks()
+        self.is_in_grace() || self.fetches_lost_blocks()
+    }
+
+    fn is_in_grace(&self) -> bool {
+        self.is_restored() && self.now < self.jump.resumed_at + GRACE
     }
 
     /// Whether this restored validator and the author of an offer first exchange their blocks.
@@ -292,6 +296,10 @@ impl Consensus {
         if faults > 0 {
             let highest = self.vouchers().map(|(_, view)| view).max();
             self.jump.joint.last_used = highest.unwrap_or_default().next();
+        }
+        // Nobody can count on an offer that was never sent. With f faulty ones, it would be echoed.
+        if self.is_in_grace() {
+            self.jump.joint.target = None;
         }
         // More than f offers that reach no quorum would keep each other alive for ever.
         if self.has_older_voucher() {

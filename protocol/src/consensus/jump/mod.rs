@@ -53,7 +53,7 @@ const JOINT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) enum Doubt {
     /// Its journal looks complete, but may be an old copy.
     Restart,
-    /// Its journal is known to lack blocks or votes.
+    /// Its journal is known to lack blocks or votes, or its operator says so.
     Loss,
 }
 
@@ -67,6 +67,8 @@ pub(super) struct Jump {
     older_links: BTreeSet<LinkId>,
     /// Until when its operator lets it follow a single validator's jump.
     follows_until: Time,
+    /// Whether the driver knew of no lost journal at this start.
+    pub(super) has_complete_journal: bool,
     /// During replay: the notarization of the final block.
     pub(super) final_notarization: Option<Notarization>,
     made_at: Option<Time>,
@@ -83,6 +85,7 @@ impl Jump {
             joint: Joint::default(),
             older_links: BTreeSet::new(),
             follows_until: now,
+            has_complete_journal: false,
             final_notarization: None,
             made_at: None,
             resumed_at: now,
@@ -94,6 +97,11 @@ impl Jump {
     /// Requires a jump before a sole validator's next vote, and offers one to other validators.
     pub(super) fn require(&mut self, doubt: Doubt) {
         self.doubt = self.doubt.max(Some(doubt));
+    }
+
+    /// Whether a restart is the only reason for doubt.
+    pub(super) fn is_restart(&self) -> bool {
+        self.doubt == Some(Doubt::Restart)
     }
 
     /// J5: notes that the operator has passed `--accept-lost-journal` at this start.

@@ -94,9 +94,7 @@ fn consent_after(journal_state: JournalState, rng: &mut Rng) -> Outcome {
     it.grow(1)?;
     let outputs = restart(&mut it, journal_state, 0)?;
     let has_flag = journal_state == JournalState::Accepted;
-    if !has_flag {
-        recover(&mut it, nonce(&outputs)?)?;
-    }
+    recover(&mut it, nonce(&outputs)?)?;
     let is_restarted = rng.below(3) == 0;
     if is_restarted {
         restart(&mut it, if has_flag { JournalState::Known } else { journal_state }, 0)?;
@@ -111,7 +109,7 @@ fn consent_after(journal_state: JournalState, rng: &mut Rng) -> Outcome {
     expect("its jumps without a quorum", jumps(&outputs), Vec::new())
 }
 
-/// Completes an amnesia recovery, while no time passes.
+/// Completes an amnesia recovery or ends a doubt, while no time passes.
 fn recover(it: &mut Harness, nonce: Hash) -> Outcome {
     for voter in it.peers.voters.clone() {
         let response = view_response(it, it.peers.own, nonce, voter, it.node.view());
@@ -139,6 +137,32 @@ pub(super) fn restored(rng: &mut Rng) -> Outcome {
     expect("the votes of a restored validator", outputs.cast(), Vec::new())?;
     shuffle(&mut it.peers.voters, rng);
     if rng.below(3) == 0 { vouch(&mut it, nonce(&outputs)?) } else { agree(&mut it, rng) }
+}
+
+/// With `--accept-lost-journal`, one of four or more validators doubts even a complete journal, each
+/// time. Afterwards, it still notices another process with its key.
+pub(super) fn accepted_copy(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 5, 7], rng)?;
+    it.grow(1 + rng.below(2))?;
+    for is_last in [false, true] {
+        let mut outputs = restart(&mut it, JournalState::Accepted, 0)?;
+        if rng.below(2) == 0 {
+            outputs = restart(&mut it, JournalState::Known, 0)?;
+        }
+        outputs.add(waits(&mut it, "with a complete journal")?);
+        if is_last {
+            agree(&mut it, rng)?;
+            it.skip()?;
+        } else {
+            vouch(&mut it, nonce(&outputs)?)?;
+        }
+        it.grow(2)?;
+    }
+    if rng.below(2) == 0 {
+        restart(&mut it, JournalState::Known, 1)?;
+    }
+    it.receive(jump_vote(&it, it.peers.own, it.node.view().next()))?;
+    require(it.node.abstains().is_some(), "it ignores another process with its key")
 }
 
 /// Requires that a restored validator only repeats its offer.

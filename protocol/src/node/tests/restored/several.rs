@@ -56,6 +56,46 @@ fn old_copies_of_all_validators_do_not_repeat_the_dice() {
 }
 
 #[test]
+fn accepted_copies_of_four_validators_do_not_repeat_the_dice() {
+    let mut net = playing(4);
+    // The later copies record an earlier override. After a restore, the driver reports a loss.
+    for (with_option, without) in [
+        (JournalState::Accepted, JournalState::Known),
+        (JournalState::Overridden, JournalState::Lost),
+    ] {
+        let copies = copies(&net, 4);
+        let seen = four_rolls(&mut net, 1);
+        let used = status(&net, 1).view;
+        (0..4).for_each(|index| net.crash(index));
+        for (index, copy) in copies.iter().enumerate() {
+            start_from(&mut net, index, copy, with_option);
+            net.run_for(SECOND);
+            net.crash(index);
+            net.hosts[index].journal_state = without;
+        }
+        net.start_all(0..4);
+        net.run_for(3 * SECOND);
+        assert!(net.node(1).header().view > used, "{with_option:?}");
+        assert_ne!(four_rolls(&mut net, 1), seen, "{with_option:?}");
+        net.run_for(SECOND);
+    }
+}
+
+#[test]
+fn a_needless_override_of_each_validator_in_turn_causes_no_jump() {
+    let mut net = seated(4);
+    for index in 0..4 {
+        net.crash(index);
+        net.hosts[index].journal_state = JournalState::Accepted;
+        net.start(index);
+        net.run_for(SECOND);
+        assert!(pays_within(&mut net, index, 2 * SECOND), "{index}");
+    }
+    wait(&mut net);
+    assert_eq!(jumped(&net), [false; 4]);
+}
+
+#[test]
 fn player_on_the_lost_branch_halts() {
     let mut net = playing(2);
     net.any_may_close = true;
