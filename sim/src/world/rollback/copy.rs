@@ -1,4 +1,4 @@
-//! Backups of the validators' disks, and the two ways in which people put them back.
+//! Backups of the validators' disks, and the ways in which people put them back.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,6 +19,8 @@ pub(crate) enum Method {
     Copy,
     /// The operator restores its blocks without its votes, and overrides the loss.
     Restore,
+    /// Its disk is rolled back, and the operator passes `--accept-lost-journal`.
+    AcceptedCopy,
 }
 
 /// The words between a node and the number of a backup.
@@ -27,6 +29,7 @@ impl fmt::Display for Method {
         f.write_str(match self {
             Self::Copy => "starts unawares from the old copy in backup",
             Self::Restore => "is restored from backup",
+            Self::AcceptedCopy => "starts with --accept-lost-journal from the old copy in backup",
         })
     }
 }
@@ -85,7 +88,7 @@ impl Backup {
         self.put_back(world, node, method);
         let block = last_block(&world.places[node].disk).unwrap_or(self.tip);
         let block = world.history.branches.describe(block);
-        let kind = if method == Method::Copy { "Old copy" } else { "Restore" };
+        let kind = if method == Method::Restore { "Restore" } else { "Old copy" };
         world.log(Some(node), format!("{kind} from backup {}, which ends in {block}", self.number));
         world.history.views.insert(node, self.view);
         world.start(node);
@@ -97,11 +100,15 @@ impl Backup {
         let it = &mut world.places[node];
         it.promises.clear();
         it.lost = *was_lost || method == Method::Restore;
-        it.overrides = method == Method::Restore;
+        it.overrides = method != Method::Copy;
         match method {
             Method::Copy => {
                 it.disk = disk.clone();
                 world.count("validator started from an old copy");
+            }
+            Method::AcceptedCopy => {
+                it.disk = disk.clone();
+                world.count("operator accepted an old copy");
             }
             Method::Restore => {
                 it.disk.wipe();

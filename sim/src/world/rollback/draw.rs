@@ -16,8 +16,9 @@ impl Rollback<'_> {
     /// Draws and performs two or three nights.
     pub(super) fn draw_nights(&mut self, rng: &mut Rng) -> Result<(), Violation> {
         if self.faults > 0 {
-            self.quorum_night(self.faults, rng)?;
-            return self.quorum_night(self.validators().len() - 1, rng);
+            self.quorum_night(self.faults, 0, rng)?;
+            let copy_halves = rng.fork("copies").below(4).min(2);
+            return self.quorum_night(self.validators().len() - 1, copy_halves, rng);
         }
         if self.world.run_config.has_script(Script::FastClock) {
             self.fast_clock_night(rng)?;
@@ -117,8 +118,14 @@ impl Rollback<'_> {
         self.end_night()
     }
 
-    /// All validators but at most `most_intact` lose their disks, and return one after another.
-    fn quorum_night(&mut self, most_intact: usize, rng: &mut Rng) -> Result<(), Violation> {
+    /// All validators but at most `most_intact` lose their disks, and return one after another. None,
+    /// half or all of them return from old copies, according to `copy_halves`.
+    fn quorum_night(
+        &mut self,
+        most_intact: usize,
+        copy_halves: u64,
+        rng: &mut Rng,
+    ) -> Result<(), Violation> {
         for _ in 0..2 + rng.below(2) {
             self.decide_backup()?;
             self.decide(Step::Roll { rolls: 1 })?;
@@ -145,6 +152,9 @@ impl Rollback<'_> {
         for index in order {
             let node = index as u8;
             self.decide(match self.diskless.contains(&index) {
+                true if u64::from(node % 2) < copy_halves => {
+                    Step::AcceptCopy { node, backup: self.draw_backup(rng) }
+                }
                 true => Step::Restore { node, backup: self.draw_backup(rng) },
                 false => Step::Restart { node },
             })?;

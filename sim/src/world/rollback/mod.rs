@@ -24,7 +24,7 @@ use super::deadline::Deadline;
 use super::{NodeKind, World};
 use crate::checks::{Check, Violation, is_jump};
 use crate::config::{Script, root};
-use copy::Backup;
+use copy::{Backup, Method};
 pub(super) use history::History;
 use step::NodeSet;
 pub(crate) use step::Step;
@@ -155,7 +155,12 @@ impl Rollback<'_> {
                 self.go_back(backup, Some(node.into()), method, is_hidden)?;
             }
             Step::LoseDisks { nodes } => self.lose_disks(nodes.to_vec())?,
-            Step::Restore { node, backup } => self.restore(node.into(), Some(backup)),
+            Step::Restore { node, backup } => {
+                self.restore(node.into(), Some(backup), Method::Restore);
+            }
+            Step::AcceptCopy { node, backup } => {
+                self.restore(node.into(), Some(backup), Method::AcceptedCopy);
+            }
             Step::Newcomer => self.welcome_newcomer()?,
             Step::Settle => self.settle()?,
             Step::Accuse => {
@@ -196,7 +201,9 @@ impl Rollback<'_> {
                 is_small && self.backups.contains_key(&backup)
             }
             Step::LoseDisks { .. } => !is_small,
-            Step::Restore { node, .. } => self.diskless.contains(&node.into()),
+            Step::Restore { node, .. } | Step::AcceptCopy { node, .. } => {
+                self.diskless.contains(&node.into())
+            }
         }
     }
 
@@ -221,7 +228,7 @@ impl Rollback<'_> {
 
     /// Starts a node, from a backup if it has lost its disk.
     fn start(&mut self, node: usize) {
-        self.restore(node, None);
+        self.restore(node, None, Method::Restore);
         self.world.start(node);
     }
 

@@ -46,7 +46,7 @@ impl Rollback<'_> {
     }
 
     /// Starts a validator that has lost its disk from a backup, or else from the oldest one.
-    pub(super) fn restore(&mut self, node: usize, backup: Option<u8>) {
+    pub(super) fn restore(&mut self, node: usize, backup: Option<u8>, method: Method) {
         let backup = backup.and_then(|it| self.backups.get(&it)).or(self.backups.values().next());
         if let Some(backup) = backup.filter(|_| self.diskless.remove(&node)) {
             // A documented limit: if the others vouch for it, it may contradict a lost vote of their
@@ -56,7 +56,7 @@ impl Rollback<'_> {
             if let Some(view) = current.filter(|_| self.intact.len() > self.faults) {
                 history.branches.excuse_votes(node, *view);
             }
-            backup.start(self.world, node, Method::Restore);
+            backup.start(self.world, node, method);
         }
     }
 

@@ -29,6 +29,7 @@ pub(crate) enum Step {
     Newcomer,
     Settle,
     Accuse,
+    AcceptCopy { node: u8, backup: u8 },
 }
 
 /// Some of the first eight nodes.
@@ -59,6 +60,7 @@ impl Step {
             | Self::Restart { .. }
             | Self::ShiftClock { .. }
             | Self::Restore { .. }
+            | Self::AcceptCopy { .. }
             | Self::Newcomer
             | Self::Settle => false,
         }
@@ -97,6 +99,9 @@ impl fmt::Display for Step {
             }
             Self::LoseDisks { nodes } => write!(f, "Nodes {:?} lose their disks", nodes.to_vec()),
             Self::Restore { node, backup } => write!(f, "Node {node} {} {backup}", Method::Restore),
+            Self::AcceptCopy { node, backup } => {
+                write!(f, "Node {node} {} {backup}", Method::AcceptedCopy)
+            }
             Self::Newcomer => write!(f, "A new node meets a player on a lost branch, if any"),
             Self::Settle => write!(f, "All nodes start, and must reach the host's branch"),
             Self::Accuse => write!(f, "Everybody accuses the validators with their lost votes"),
