@@ -112,6 +112,7 @@ impl Consensus {
     pub(super) fn ignores(&self, link: LinkId, message: &Message) -> bool {
         let view = match message {
             Message::Decided(blocks) if self.is_only_validator() => return !self.may_fetch(blocks),
+            Message::Decided(_) if self.needs_proof_from(link) => return false,
             Message::Decided(blocks) => {
                 let new = blocks.iter().filter(|it| self.tree.header(&it.block.hash()).is_none());
                 let views = new.map(|it| it.block.header.view);

@@ -71,6 +71,8 @@ pub(crate) enum JumpWait {
     Fallback,
     /// It has jumped, and these have not.
     Votes(Vec<ValidatorIndex>),
+    /// It has jumped, and fetches the blocks on which the next one builds.
+    Ancestors,
 }
 
 impl Joint {
@@ -331,13 +333,14 @@ impl Consensus {
 
     /// Returns why a joint jump keeps this validator from voting.
     pub(crate) fn jump_wait(&self) -> Option<JumpWait> {
+        let ancestors = self.lacks_ancestors().then_some(JumpWait::Ancestors);
         if self.is_jumping() && !self.is_only_validator() {
             let silent = self.silent_validators();
             let is_stuck = self.now >= self.jumped_at() + ADVICE_AFTER && !silent.is_empty();
-            return is_stuck.then_some(JumpWait::Votes(silent));
+            return is_stuck.then_some(JumpWait::Votes(silent)).or(ancestors);
         }
         if !self.is_restored() {
-            return None;
+            return ancestors;
         }
         let joint = &self.jump.joint;
         let others = || self.validators.indexes().filter(|it| Some(*it) != self.index());

@@ -5,6 +5,7 @@
 //! up to the time in microseconds: a [`sole`] validator at every start, and several in a [`joint`]
 //! jump. If nothing was lost, the jump contradicts nothing.
 
+mod ancestors;
 mod joint;
 #[cfg(test)]
 mod model;

@@ -43,14 +43,18 @@ impl Consensus {
             return;
         }
         let trusts_all = !self.trusts_only_validators();
+        let lacks_ancestors = self.lacks_ancestors();
+        let is_trusted = |link: &Link| {
+            // A validator can tell which blocks it needs, whoever sends them.
+            let is_known = link.is_authenticated || self.signer.is_some();
+            trusts_all || is_known && self.validators.index(&link.peer).is_some()
+        };
         let has_more = |link: &Link| {
-            let is_trusted = trusts_all
-                // A validator can tell which blocks it needs, whoever sends them.
-                || (link.is_authenticated || self.signer.is_some()) && self.validators.index(&link.peer).is_some();
-            link.has_reached(from) && !link.has_declined && is_trusted
+            link.has_reached(from) && !link.has_declined && (lacks_ancestors || is_trusted(link))
         };
         let ahead = self.sync.links.iter_mut().filter(|(_, link)| has_more(link));
-        let Some((&link, known)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
+        let next = ahead.min_by_key(|(_, link)| (!is_trusted(link), link.rank));
+        let Some((&link, known)) = next else { return };
         known.backoff = known.backoff.max(inherited_backoff);
         let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
         self.sync.fetch = Some(Fetch { link, from, sent: self.now, expires });
@@ -107,7 +111,7 @@ impl Consensus {
     }
 
     /// Handles a response with finalized blocks. Each must be intact and have valid certificates.
-    pub(super) fn on_decided(&mut self, link: LinkId, blocks: Vec<Decided>) {
+    pub(super) fn on_decided(&mut self, link: LinkId, mut blocks: Vec<Decided>) {
         let asked = self.sync.fetch.as_ref().filter(|fetch| fetch.link == link);
         let asked = asked.map(|fetch| fetch.from);
         if self.on_other_branch(link, &blocks) {
@@ -125,6 +129,10 @@ impl Consensus {
             self.end_fetch();
             return self.restart_gathering(link);
         }
+        if is_awaited && self.needs_proof_from(link) {
+            blocks.truncate(self.proven_prefix(&blocks));
+        }
+        let Some(first) = blocks.first() else { return self.abandon_fetch() };
         if first.block.is_closing() {
             self.end_fetch();
             return self.on_end(link, height, first.clone());

@@ -205,6 +205,11 @@ fn describe_jump(wait: &JumpWait, quorum: usize) -> String {
              for more validators, and then continues from that one's view",
             FALLBACK_WAIT.as_secs()
         ),
+        JumpWait::Ancestors => {
+            "this validator is fetching the blocks from which play continues. If that lasts, \
+             connect it directly to another validator"
+                .to_string()
+        }
         JumpWait::Votes(silent) => format!(
             "this validator has jumped to a later view, and cannot vote until a quorum follows: \
              start or restart {} with --accept-lost-journal",

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
-    Certificate, Input, JournalState, Message, Nullification, Output, Request, Statement, Status,
-    ViewResponse,
+    Certificate, Decided, Input, JournalState, Message, Nullification, Output, Request, Statement,
+    Status, ViewResponse,
 };
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::rng::Rng;
@@ -238,6 +238,61 @@ fn agree(it: &mut Harness, rng: &mut Rng) -> Outcome {
     }
     let outputs = it.receive_on(GUEST, offer(it, last, target))?;
     expect("its jumps after the offers of a quorum", jumps(&outputs), vec![target])
+}
+
+/// After its jump, a validator takes the ancestors of its tip from a guest, and no lost block.
+pub(super) fn ancestors(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 5, 7], rng)?;
+    it.serves_blocks = false;
+    restart(&mut it, JournalState::Overridden, 0)?;
+    waits(&mut it, "alone")?;
+    agree(&mut it, rng)?;
+    let old = it.peers.chain([1, 2, 3]);
+    let fork = old[1].block.as_parent();
+    let mut current = old[..2].to_vec();
+    if rng.below(2) == 0 {
+        // The last block is lost, since the jump builds on the one before it.
+        it.receive(Message::Vote(it.peers.sign(
+            it.peers.voters[0],
+            Statement::Nullify { view: view_on(1), highest: fork.view },
+        )))?;
+        let certificate = it.peers.notarized(fork);
+        it.receive(certificate)?;
+        serve_as_guest(&mut it, &old[..1])?;
+        expect("its height after the first ancestor", it.node.finalized().height, Height(1))?;
+        serve_as_guest(&mut it, &old[1..])?;
+        return expect("its final block", it.node.finalized_hash(), fork.hash);
+    }
+    // The others have played on, so all lost views are below its tip.
+    let mut tip = fork;
+    for views in 1..=2 {
+        let block = it.peers.block(View(view_on(1).0 + views), tip);
+        tip = block.as_parent();
+        current.push(it.peers.decided(block));
+    }
+    let certificate = it.peers.notarized(tip);
+    it.receive(certificate)?;
+    let mut forged = current[2].clone();
+    forged.block.header.parent = old[2].block.as_parent();
+    forged.block.header.height = Height(4);
+    for (what, last) in [
+        ("a lost branch", None),
+        ("a lost branch below a forged block", Some(forged)),
+        ("a lost branch beside its tip", current.last().cloned()),
+    ] {
+        serve_as_guest(&mut it, &Vec::from_iter(old.iter().cloned().chain(last)))?;
+        expect(&format!("its height after {what}"), it.node.finalized().height, Height(0))?;
+    }
+    serve_as_guest(&mut it, &current[..3])?;
+    serve_as_guest(&mut it, &current[3..])?;
+    expect("its final block", it.node.finalized_hash(), tip.hash)
+}
+
+/// Lets the guest announce these blocks, and send them.
+fn serve_as_guest(it: &mut Harness, blocks: &[Decided]) -> Outcome {
+    let finalized = blocks.last().map_or(Height(0), |last| last.block.header.height);
+    it.receive_on(GUEST, Message::Status(Status { view: it.node.view(), finalized }))?;
+    it.receive_on(GUEST, Message::Decided(list(blocks.to_vec()))).map(drop)
 }
 
 /// Two or three validators jump only if all have restarted.

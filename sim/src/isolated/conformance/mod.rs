@@ -33,7 +33,7 @@ type Outcome<T = ()> = Result<T, String>;
 type Test = fn(&mut Rng) -> Outcome;
 
 /// Each test with its name, and the number of runs of which one includes it.
-const TESTS: [(&str, u64, Test); 30] = [
+const TESTS: [(&str, u64, Test); 31] = [
     ("voting", 1, voting::in_first_epoch),
     ("voting in a later epoch", 2, voting::in_later_epoch),
     ("amnesia recovery", 1, amnesia::recovery),
@@ -44,6 +44,7 @@ const TESTS: [(&str, u64, Test); 30] = [
     ("jumps from an accepted copy", 2, jumps::accepted_copy),
     ("jumps of two or three validators", 2, jumps::few),
     ("jumps of a sole validator", 2, jumps::sole),
+    ("ancestors after a jump", 2, jumps::ancestors),
     ("other branches at a validator", 2, branches::validator),
     ("other branches at an observer", 1, branches::observer),
     ("ends of epochs", 1, epochs::ends),

@@ -130,3 +130,26 @@ fn two_full_nodes_in_a_row_relay_a_jump() {
     assert!(pays_within(&mut net, HOST, 3 * SECOND));
     assert_eq!(jumped(&net), [true; 4]);
 }
+
+#[test]
+fn a_full_node_supplies_the_blocks_that_a_jump_has_overtaken() {
+    const HUB: usize = 4;
+    let mut net =
+        Network::validators(4).players(1).links(|one, other| one.max(other) == HUB).start();
+    let backup = back_up(&net);
+    grow(&mut net, 5);
+    net.run_for(SECOND);
+    let last = final_blocks(&net).pop().unwrap();
+    (0..=HUB).for_each(|index| net.crash(index));
+    (1..3).for_each(|index| start_from(&mut net, index, &backup, JournalState::Overridden));
+    wait(&mut net);
+    start_from(&mut net, HUB, &backup, JournalState::Known);
+    net.run_for(SECOND / 10);
+    net.start(HOST);
+    net.wait_until(SECOND, |net| net.node(1).consensus.tip().hash == last.block.hash());
+    assert!(jumped(&net)[1] && status(&net, 1).height < last.block.header.height);
+    let reason = status(&net, 1).waiting_for;
+    assert!(pays_within(&mut net, HOST, 5 * SECOND), "{reason}");
+    assert!(reason.contains("is fetching the blocks"), "{reason}");
+    assert!(final_blocks(&net).contains(&last));
+}
