@@ -295,6 +295,7 @@ impl Consensus {
             self.jump.joint.fallback = fallback;
             return;
         }
+        self.assert_only_others_count();
         if faults > 0 {
             let highest = self.vouchers().map(|(_, view)| view).max();
             self.jump.joint.last_used = highest.unwrap_or_default().next();
@@ -308,6 +309,13 @@ impl Consensus {
             self.jump.joint.echoes_from = self.now + COMMITMENT;
         }
         self.jump.doubt = None;
+    }
+
+    /// Asserts that this validator's own messages, which anybody can replay, are not counted.
+    pub(super) fn assert_only_others_count(&self) {
+        let Joint { offers, responses, .. } = &self.jump.joint;
+        let is_counted = |own| offers.get(own).is_some() || responses.contains_key(&own);
+        assert!(!self.index().is_some_and(is_counted), "a validator counts itself twice");
     }
 
     /// When a joint jump next takes a step by itself. That time may have passed.

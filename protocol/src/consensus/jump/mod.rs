@@ -4,6 +4,47 @@
 //! back, views would repeat, and so would their coins. These validators therefore nullify all views
 //! up to the time in microseconds: a [`sole`] validator at every start, and several in a [`joint`]
 //! jump. If nothing was lost, the jump contradicts nothing.
+//!
+//! # States
+//!
+//! ```text
+//!       restart with f = 0   ┌────────┐   override by the operator
+//!      ┌─────────────────────┤ Voting ├──────────────────────┐
+//!      │   ┌────────────────►│        │◄─────────────────┐   │
+//!      ▼   │ vouched for     └─┬──────┘      vouched for │   ▼
+//! ┌────────┴──┐                │    ▲                 ┌──┴───────┐
+//! │ Restarted ├────────────────│────│────────────────►│ Restored │
+//! └────┬──────┘ sole: a peer   │    │                 └──────┬───┘
+//!      │        has its block  │    │ final block, or 30 s   │
+//!      │ jump             jump │  ┌─┴────────┐          jump │
+//!      │                       │  │ Resuming │               │
+//!      │                       │  └──────────┘               │
+//!      │                       ▼    ▲ certificate            │
+//!      │                     ┌──────┴──┐                     │
+//!      └────────────────────►│ Jumping │◄────────────────────┘
+//!                            └─────────┘
+//! ```
+//!
+//! | state | predicate | it casts | after a restart |
+//! |---|---|---|---|
+//! | Restarted | [`Doubt::Restart`], f = 0 | sole: nothing; else no vote for rolls (J1) | the same |
+//! | Restored | [`Doubt::Loss`] | nothing | the same, if overridden |
+//! | Jumping | `is_jumping` | a higher jump | the same |
+//! | Resuming | `is_between_branches` | any vote, but it filters messages (J6) | as from Voting |
+//!
+//! A sole validator jumps when its wait is over, and others once a quorum offers (J3). A restart
+//! can add a doubt to Jumping, and the filter of Resuming begins with the jump. An epoch's end that
+//! undoes a jump leads back to Restarted or Restored.
+//!
+//! # Invariants
+//!
+//! These are asserted where a step becomes irreversible. Each restates a check that this node has
+//! made on its own state, so no message can break one.
+//!
+//! 1. A validator that awaits a jump casts no other vote.
+//! 2. Only a validator that knows its votes, or has recovered, jumps.
+//! 3. A jump leads to a higher view, and its vote is cast in the same step.
+//! 4. A validator is never among the others that offer to it or vouch for it.
 
 mod ancestors;
 mod joint;
@@ -22,6 +63,7 @@ use super::branches::{MIN_JUMP, is_jump};
 use super::diagnosis::Finding;
 use super::{Certificate, Consensus, Entry, Notarization, Statement};
 use crate::block::View;
+use crate::hooks::Flaw;
 use crate::identity::PeerId;
 use crate::link::LinkId;
 use crate::time::Time;
@@ -173,6 +215,8 @@ impl Consensus {
 
     /// Notes a new vote. Two or three validators vote while they are in doubt after a restart.
     pub(super) fn note_own_vote(&mut self) {
+        let is_allowed = !self.awaits_jump() || self.has(Flaw::NullifyAfterFinalize);
+        assert!(is_allowed, "J1 forbids a vote before the jump");
         if !self.is_in_doubt() {
             self.jump.doubt = None;
         }
@@ -257,6 +301,9 @@ impl Consensus {
 
     fn jump_to(&mut self, view: View) {
         self.jump.doubt = None;
+        assert!(self.has_recovered(), "a jump could cover a forgotten vote");
+        assert!(view > self.view, "a jump leads to a higher view");
+        self.assert_only_others_count();
         if !self.is_between_branches() {
             self.jump.made_at = Some(self.now);
         }
@@ -275,5 +322,6 @@ impl Consensus {
         self.report(Finding::Jumped { from: self.view, to: view });
         self.restore_view(view, None);
         self.nullify();
+        assert_eq!(self.ballot.last_nullified(), Some(view), "only its vote justifies this view");
     }
 }

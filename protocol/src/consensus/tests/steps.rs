@@ -529,6 +529,14 @@ fn abstention_after_missing_votes_survives_a_restart() {
     }
 }
 
+#[test]
+#[should_panic(expected = "J1 forbids a vote before the jump")]
+fn a_vote_before_a_required_jump_is_caught() {
+    let mut node = machine(4, 0, Time::ZERO);
+    node.resume(Time::ZERO, 0, JournalState::Overridden);
+    node.nullify();
+}
+
 /// The proposal of the first view that validator `index` leads.
 fn first_proposal_of(index: usize) -> Proposal {
     let view = (1..=4).find(|view| leader(*view) == index).unwrap();
