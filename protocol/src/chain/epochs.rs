@@ -12,6 +12,7 @@ use bytes::Bytes;
 
 use super::blocks::BlockInfo;
 use super::execute::{Execution, Slot};
+use super::founding::Founding;
 use super::overlay::{Overlay, Writes};
 use super::policy::BlockFault;
 use super::reconfiguration::Reconfiguration;
@@ -21,7 +22,7 @@ use crate::beacon::DiceKey;
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent};
 use crate::consensus::{Block, Decided, ValidatorSet};
-use crate::hooks::Flaw;
+use crate::hooks::{Flaw, LaterFlaw};
 use crate::identity::{Context, Epoch};
 use crate::ledger::Account;
 use crate::time::BlockTime;
@@ -47,8 +48,6 @@ pub(super) struct Last {
 pub(super) struct FirstChange {
     /// The newest rules that the operator has requested.
     requested: u32,
-    /// The newest rules with which a network without blocks starts.
-    initial: u32,
     /// The newest rules that no validator is known to lack.
     supported: u32,
     /// The lowest value that `supported` has had.
@@ -59,8 +58,8 @@ pub(super) struct FirstChange {
 
 impl Default for FirstChange {
     fn default() -> Self {
-        let (requested, initial) = (rules::FIRST, rules::FIRST);
-        Self { requested, initial, supported: rules::NEWEST, lowest: rules::NEWEST, tried: None }
+        let requested = rules::FIRST;
+        Self { requested, supported: rules::NEWEST, lowest: rules::NEWEST, tried: None }
     }
 }
 
@@ -79,8 +78,30 @@ impl Chain {
     /// Opts in to the upgrade from rules 1 to no rules later than `version`, but only while the
     /// network has no blocks.
     pub const fn want_start_with(&mut self, version: u32) {
-        self.first_change.initial = version;
+        self.founding_mut().want(version, false);
+    }
+
+    pub(crate) const fn founding(&self) -> &Founding {
+        &self.founding
+    }
+
+    pub(crate) const fn founding_mut(&mut self) -> &mut Founding {
         self.search.invalidate();
+        &mut self.founding
+    }
+
+    /// Whether the policy for the first rules applies to blocks on `parent`.
+    fn is_founding(&self, parent: &BlockHash) -> bool {
+        *parent == self.terms.network
+            && self.founding.wanted() > rules::FIRST
+            && self.terms.founders.len() <= MEMBERS
+            && !self.terms.hooks.has_later(LaterFlaw::FirstRulesUnguarded)
+    }
+
+    /// The rules with which a valid block would start the network; `None` for a later block.
+    pub(crate) fn first_rules_of(&self, block: &Block) -> Option<u32> {
+        (block.header.epoch == Epoch(0) && block.header.parent.hash == self.terms.network)
+            .then(|| block.closing().map_or(rules::FIRST, |closing| closing.rules))
     }
 
     /// Limits the upgrade from rules 1 to the rules that the other validators support.
@@ -97,22 +118,25 @@ impl Chain {
 
     /// The newest rules to which this node would upgrade from rules 1 on `parent`.
     pub(crate) fn wanted_rules(&self, parent: &BlockHash) -> u32 {
-        let FirstChange { requested, initial, supported, .. } = self.first_change;
+        if self.is_founding(parent) {
+            return self.founding.proposal();
+        }
+        let FirstChange { requested, supported, .. } = self.first_change;
         // Otherwise the faulty dealer could veto the redraw with its greeting.
         if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
             return requested;
         }
         let is_new = *parent == self.terms.network;
-        requested.max(if is_new { initial } else { rules::FIRST }).min(supported)
+        requested.max(if is_new { self.founding.wanted() } else { rules::FIRST }).min(supported)
     }
 
     /// Whether this node, as leader at `time`, proposes the upgrade from rules 1. An attempt with
-    /// too little support costs a view.
+    /// too little support costs a view, which matters only once there is play (G1).
     pub(super) fn tries_upgrade(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let may_try = |at: BlockTime| time >= at.plus_millis(UPGRADE_PAUSE_MS);
         self.wanted_rules(parent) > rules::FIRST
             && self.state().reconfiguration().is_none()
-            && self.first_change.tried.is_none_or(may_try)
+            && (self.is_founding(parent) || self.first_change.tried.is_none_or(may_try))
             && !self.is_upgrade_blocked(parent)
     }
 
@@ -205,6 +229,17 @@ impl Chain {
     /// Why this node does not vote for the block that has just passed [`check`](Self::check). This
     /// is local policy: the block is valid, and is executed if a quorum finalizes it anyway.
     pub(crate) fn objection(&self, block: &Block) -> Option<BlockFault> {
+        if self.is_founding(&block.header.parent.hash)
+            && let Some(version) = self.first_rules_of(block)
+        {
+            let oldest = if self.has_policies { self.founding.oldest() } else { rules::FIRST };
+            // The first leader proposes before it has had any greeting (G2).
+            let newest = match block.header.view.0 {
+                1 => self.founding.oldest(),
+                _ => self.founding.wanted().max(self.first_change.requested),
+            };
+            return (!(oldest..=newest).contains(&version)).then_some(BlockFault::UnwantedRules);
+        }
         if block.is_closing() {
             let parent = &block.header.parent.hash;
             let is_known = |closing: Closing| closing.rules <= self.wanted_rules(parent);

@@ -41,8 +41,8 @@ pub enum BlockFault {
     /// It is valid, but revives a superseded change of validators.
     #[error("it revives a superseded change of validators")]
     RevivedChange,
-    /// It is valid, but moves to rules that this validator has not agreed to.
-    #[error("it moves to rules that this validator has not agreed to")]
+    /// It is valid, but leads to rules that this validator has not agreed to.
+    #[error("it leads to rules that this validator has not agreed to")]
     UnwantedRules,
 }
 

@@ -176,7 +176,7 @@ impl Consensus {
 
     /// The other validators whose votes would end this view.
     pub(crate) fn awaited_validators(&self, now: Time) -> Vec<ValidatorIndex> {
-        let has_timed_out = self.view_wait(now) >= self.pacemaker.timeout();
+        let has_timed_out = self.overtime(now).is_some();
         let mut awaited = if has_timed_out {
             self.lacking(&[Kind::Nullify])
         } else if self.block_of_view().is_some() {
@@ -186,6 +186,11 @@ impl Consensus {
         };
         awaited.retain(|index| Some(*index) != self.index());
         awaited
+    }
+
+    /// The time since this view's timeout, if that has passed.
+    pub(crate) fn overtime(&self, now: Time) -> Option<Duration> {
+        self.view_wait(now).checked_sub(self.pacemaker.timeout())
     }
 
     /// The validators without a vote of any of these kinds in this view.

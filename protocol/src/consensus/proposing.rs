@@ -22,6 +22,9 @@ use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::limits::{UNFINALIZED_BLOCKS, VIEW_WINDOW};
 
+/// The rotations in which founders nullify unwanted first blocks at once.
+const FOUNDING_ROTATIONS: u64 = 4;
+
 impl Consensus {
     /// Handles a proposal that a neighbour sent or relayed.
     pub(super) fn on_proposal(&mut self, link: LinkId, proposal: Proposal) {
@@ -287,7 +290,15 @@ impl Consensus {
         if self.is_unjustified(&block) || self.tree.verdict(&hash) == Some(Verdict::Invalid) {
             return Some(ViewFailure::InvalidBlock);
         }
-        (self.unwanted == Some(hash)).then_some(ViewFailure::UnwantedBlock)
+        (self.unwanted == Some(hash) && !self.is_founding_stuck())
+            .then_some(ViewFailure::UnwantedBlock)
+    }
+
+    /// Whether the founders have long failed to notarize any block. Unwanted blocks then wait for
+    /// their timeout, or a lasting disagreement would fill the journals (`docs/epochs.md`, G5).
+    fn is_founding_stuck(&self) -> bool {
+        self.tip().view == View(0)
+            && self.view.0 > FOUNDING_ROTATIONS * self.validators.len() as u64
     }
 
     /// Whether the block is known not to follow from its parent and the finalized chain.

@@ -85,6 +85,25 @@ pub enum Diagnostic {
         /// Their number.
         count: u64,
     },
+    /// A validator announces a release that lacks the network's rules, or those with which this
+    /// node would start it.
+    #[non_exhaustive]
+    OlderRelease {
+        /// The validator.
+        validator: ValidatorIndex,
+        /// The newest rules that it claims to support.
+        rules: u32,
+    },
+    /// The network has started with other rules than this validator asked for.
+    #[non_exhaustive]
+    OtherFirstRules {
+        /// The network's rules.
+        rules: u32,
+        /// The rules that this validator asked for.
+        wanted: u32,
+        /// The founders that announced or proposed the network's rules.
+        validators: Vec<ValidatorIndex>,
+    },
 }
 
 /// A step in generating a dice key.
@@ -113,6 +132,7 @@ impl Diagnostic {
             Self::CatchUp(_) => "catch_up",
             Self::KeyGeneration { .. } => "key_generation",
             Self::Dropped { .. } => "dropped",
+            Self::OlderRelease { .. } | Self::OtherFirstRules { .. } => "rules",
         }
     }
 
@@ -127,13 +147,19 @@ impl Diagnostic {
             Self::CatchUp(step) => step.name(),
             Self::KeyGeneration { step, .. } => step.name(),
             Self::Dropped { .. } => "queue_full",
+            Self::OlderRelease { .. } => "older_release",
+            Self::OtherFirstRules { .. } => "other_first_rules",
         }
     }
 
     /// Returns whether it shows a problem of the validators, which a healthy network does not have.
     pub const fn is_fault(&self) -> bool {
         match self {
-            Self::ViewFailed { .. } | Self::BlockRejected { .. } | Self::ViewsAhead { .. } => true,
+            Self::ViewFailed { .. }
+            | Self::BlockRejected { .. }
+            | Self::ViewsAhead { .. }
+            | Self::OlderRelease { .. }
+            | Self::OtherFirstRules { .. } => true,
             Self::KeyGeneration { step, .. } => {
                 matches!(step, KeyStep::Unconfirmed | KeyStep::Exhausted)
             }
@@ -187,6 +213,16 @@ impl fmt::Display for Diagnostic {
                 Ok(())
             }
             Self::Dropped { count } => write!(f, "{count} diagnostics were dropped"),
+            Self::OlderRelease { validator, rules } => write!(
+                f,
+                "validator {validator} announces an older release, with rules up to {rules}: ask \
+                 its operator to update it"
+            ),
+            Self::OtherFirstRules { rules, wanted, validators } => write!(
+                f,
+                "the network has started with rules {rules} instead of {wanted}, as {} asked",
+                Validators(validators)
+            ),
         }
     }
 }

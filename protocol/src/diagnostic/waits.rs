@@ -16,7 +16,7 @@ pub struct Stall {
     pub cause: StallCause,
     /// How long it has lasted.
     pub waited: Duration,
-    /// The absent validators, or the leader of the invalid block.
+    /// The absent or dissenting validators, or the leader of the invalid block or failed view.
     pub validators: Vec<ValidatorIndex>,
     pub(crate) description: String,
 }
@@ -33,6 +33,10 @@ pub enum StallCause {
     InvalidBlock,
     /// Something else, which the description names.
     Other,
+    /// The founders of a new network want different rules.
+    FirstRules,
+    /// A quorum votes, but its views fail.
+    FailedViews,
 }
 
 impl StallCause {
@@ -43,6 +47,8 @@ impl StallCause {
             Self::AbsentValidators => "absent_validators",
             Self::InvalidBlock => "invalid_block",
             Self::Other => "other",
+            Self::FirstRules => "first_rules",
+            Self::FailedViews => "failed_views",
         }
     }
 }

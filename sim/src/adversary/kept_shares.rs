@@ -8,10 +8,9 @@ use bitcraps_protocol::time::Time;
 use super::Hostile;
 
 impl Hostile {
-    /// Makes this process keep all coin shares, in a network that starts with these rules.
-    pub(crate) fn keep_shares(&mut self, first_rules: u32) {
+    /// Makes this process keep all coin shares.
+    pub(crate) const fn keep_shares(&mut self) {
         self.keeps_shares = true;
-        self.inner[0].begin_with_rules(first_rules);
     }
 
     pub(super) fn say_without_share(&mut self, now: Time, mut outgoing: Outgoing) {

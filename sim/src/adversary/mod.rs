@@ -18,6 +18,7 @@ mod fields;
 mod filling;
 mod flooding;
 mod forge;
+mod founding;
 mod games;
 mod kept_shares;
 mod mutants;
@@ -180,6 +181,8 @@ pub struct Hostile {
     participants: BTreeMap<Epoch, Participant>,
     /// Set if it deals in order to strand rolls.
     stranding: Option<Stranding>,
+    /// Draws the rules that it announces to each peer, if it lies about them.
+    false_greetings: Option<Rng>,
     /// Time of its next key generation step.
     works_at: Time,
     /// Number of transaction floods so far.
@@ -313,6 +316,7 @@ impl Hostile {
             makes_keys: deals.then_some(parts.keypair),
             participants: BTreeMap::new(),
             stranding: None,
+            false_greetings: None,
             works_at: now + WORK_PAUSE,
             floods: 0,
             signatures: simulation.signatures,
@@ -518,7 +522,8 @@ impl Hostile {
         if self.custom_send(now, &packet, decisions) == Original::Drop {
             return;
         }
-        if let Some(greeting) = self.stranding.as_ref().and_then(|it| it.greeting(&packet)) {
+        let greeting = self.stranding.as_ref().and_then(|it| it.greeting(&packet));
+        if let Some(greeting) = greeting.or_else(|| self.false_greeting(&packet)) {
             return self.inner[0].release(now, Outgoing::new(outgoing.to, &greeting));
         }
         if let Some(answer) = self.stranding.as_ref().and_then(|it| it.void_receipt(&packet)) {

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use bitcraps_protocol::beacon::{CoinId, DiceKeyId, ShareSecret};
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{PendingRoll, TableId, rules};
-use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Found, Query, Response};
@@ -18,6 +17,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
+use super::founding::greeting;
 use super::{Hostile, details, pick};
 use crate::decision::Decisions;
 use crate::oracle::FREEZE_VIEWS;
@@ -74,10 +74,6 @@ impl Stranding {
 
     /// Returns the greeting to send instead of `packet`, if that is one.
     pub(super) fn greeting(&self, packet: &Packet) -> Option<Packet> {
-        let greeting = |rules: u32| {
-            let at_least = View(u64::MAX - u64::from(rules - 1));
-            Packet::Consensus(Message::Request(Request::Notarization { at_least }))
-        };
         (*packet == greeting(rules::NEWEST)).then(|| greeting(self.rules))
     }
 }

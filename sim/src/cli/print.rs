@@ -78,12 +78,19 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
         latency(report.timing.to_final),
         latency(report.timing.to_dice)
     );
+    if let Some(micros) = report.diagnosis.first_block_us {
+        let _ = writeln!(text, "first block final after {}", seconds(micros));
+    }
     if let Some(first) = observed.first_roll {
         let time = seconds(first.simulated_us);
         let _ = writeln!(text, "first roll settled at height {}, after {time}", first.height);
     }
     if let Some(pause) = &report.diagnosis.longest_pause {
         let _ = writeln!(text, "longest pause: {pause}");
+    }
+    if !report.diagnosis.operator_steps.is_empty() {
+        let steps = counters(report.diagnosis.operator_steps.iter());
+        let _ = writeln!(text, "operators' steps: {steps}");
     }
     if let Some(Views { least, most, diameter, connected }) = report.views {
         let apart = if connected { "" } else { "; not all honest nodes are connected" };

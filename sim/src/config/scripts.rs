@@ -43,6 +43,12 @@ pub enum Script {
     NearMisses,
     /// Instead of faults and a workload, measures the dice while hostile aggregators keep coin shares
     KeptShares,
+    /// Hostile founders propose older first rules, and vote for no newer ones
+    OlderRules,
+    /// Hostile founders announce another release to each peer
+    FalseGreetings,
+    /// Honest founders accept no other first rules, as with `bitcraps node --first-rules`
+    NamedRules,
 }
 
 /// Its name on the command line and in files.

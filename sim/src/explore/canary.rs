@@ -59,7 +59,7 @@ struct Setting {
     gathers: bool,
     dice_key: DiceKeySource,
     rules: Option<u32>,
-    /// The script of a calm run, which replaces the other conditions except the size.
+    /// A script. That of a calm run replaces the other conditions except the size.
     script: Option<Script>,
     /// Whether the flaw is also injected into component tests.
     in_components: bool,
@@ -224,6 +224,21 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
             Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
         ),
     ),
+    (
+        LaterFlaw::FirstRulesUnguarded,
+        AnyCanary {
+            within: 30,
+            ..later(
+                "first-rules-unguarded",
+                Setting {
+                    strategies: &["censor"],
+                    rules: Some(rules::NEWEST),
+                    script: Some(Script::OlderRules),
+                    ..CALM
+                },
+            )
+        },
+    ),
     (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
     (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
     (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
@@ -376,6 +391,7 @@ impl AnyCanary {
             byzantine: u16::from(!strategies.is_empty()),
             strategies: strategies.iter().map(|name| (*name).to_owned()).collect(),
             flaws: vec![self.name.to_owned()],
+            scripts: self.setting.script.into_iter().collect(),
             dice_key,
             rules,
             link: LinkConfig { datagram, ..base.link.clone() },
@@ -390,7 +406,7 @@ impl AnyCanary {
             workload: Workload { every_ms: 40, mix: [4, 4, 4, 3, 0], ..Workload::default() },
             ..base
         };
-        self.setting.script.map(|script| config.calmed(script)).unwrap_or(config)
+        config.calm_script().map(|script| config.calmed(script)).unwrap_or(config)
     }
 
     /// See [`Canary::trial`].

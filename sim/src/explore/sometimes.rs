@@ -90,6 +90,8 @@ pub const STATES: [&str; 58] = [
 
 /// Further states. The length of [`STATES`] is part of the released API.
 const MORE_STATES: &[&str] = &[
+    // New networks.
+    "first block in time",
     // Frozen rolls.
     "frozen roll carried over",
     "frozen roll redrawn in a differential test",

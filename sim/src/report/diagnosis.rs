@@ -25,6 +25,12 @@ pub struct Diagnosis {
     /// The events of a script in which validators go back in time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub script: Vec<ScriptEvent>,
+    /// When the first block became final, in microseconds.
+    #[serde(default)]
+    pub first_block_us: Option<u64>,
+    /// How often the simulator did something for a node that takes a person in a real network.
+    #[serde(default)]
+    pub operator_steps: BTreeMap<String, u64>,
 }
 
 /// A step of a script or one of its effects, such as a backup, a restore, a jump or a reset.
@@ -56,7 +62,7 @@ pub struct Pause {
     pub length_us: u64,
     /// The stable name of its cause, such as `absent_validators`.
     pub cause: String,
-    /// The explanation that was given most often meanwhile.
+    /// The most frequent explanation of the cause that was given most often meanwhile.
     pub description: String,
 }
 
@@ -78,19 +84,25 @@ pub(crate) struct Collector {
     stall: Option<OpenPause>,
     dice_wait: Option<OpenPause>,
     script: Vec<ScriptEvent>,
+    first_block: Option<Time>,
+    oldest_announced: Option<u32>,
+    operator_steps: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Debug)]
 struct OpenPause {
     from: Time,
-    /// How often each cause and description was given.
-    causes: BTreeMap<(&'static str, String), u32>,
+    /// How often each description was given, by cause.
+    causes: BTreeMap<&'static str, BTreeMap<String, u32>>,
 }
 
 impl Collector {
     /// Counts a sound node's diagnostic.
     pub(crate) fn record(&mut self, now: Time, node: &Node, diagnostic: &Diagnostic) {
         *self.counts.entry((diagnostic.kind(), diagnostic.reason())).or_default() += 1;
+        if let Diagnostic::OlderRelease { rules, .. } = *diagnostic {
+            self.oldest_announced = Some(self.oldest_announced.map_or(rules, |it| it.min(rules)));
+        }
         if let Diagnostic::ViewFailed { waited, .. } = diagnostic
             && node.header().view >= self.newest.0
         {
@@ -98,6 +110,27 @@ impl Collector {
             extend(&mut pause, self.start(now, *waited), diagnostic.reason(), diagnostic);
             self.close(now, pause);
         }
+    }
+
+    pub(crate) fn has_counted(&self, kind: &'static str, reason: &'static str) -> bool {
+        self.counts.contains_key(&(kind, reason))
+    }
+
+    /// The oldest rules for which a sound node has reported a validator's greeting.
+    pub(crate) const fn oldest_announced(&self) -> Option<u32> {
+        self.oldest_announced
+    }
+
+    /// Notes a final block. Returns whether it is the first.
+    pub(crate) fn note_first_block(&mut self, now: Time) -> bool {
+        let is_first = self.first_block.is_none();
+        self.first_block.get_or_insert(now);
+        is_first
+    }
+
+    /// Counts a step that no real node takes by itself (`sim/docs/world.md`, "Operators' steps").
+    pub(crate) fn operator_step(&mut self, step: &str) {
+        *self.operator_steps.entry(step.into()).or_default() += 1;
     }
 
     /// Whether it is time for a [sample](Self::sample), even without a new block.
@@ -151,7 +184,13 @@ impl Collector {
         [self.stall.take(), self.dice_wait.take()].into_iter().for_each(|it| self.close(now, it));
         let name = |((kind, reason), count)| (format!("{kind}/{reason}"), count);
         let counts = self.counts.into_iter().map(name).collect();
-        Diagnosis { longest_pause: self.longest, counts, script: self.script }
+        Diagnosis {
+            longest_pause: self.longest,
+            counts,
+            script: self.script,
+            first_block_us: self.first_block.map(Time::as_micros),
+            operator_steps: self.operator_steps,
+        }
     }
 
     fn start(&self, now: Time, waited: Duration) -> Time {
@@ -163,7 +202,9 @@ impl Collector {
         let Some(OpenPause { from, causes }) = pause else { return };
         let length_us = now.since(from).as_micros() as u64;
         if length_us > self.longest.as_ref().map_or(0, |it| it.length_us)
-            && let Some(((cause, description), _)) = causes.into_iter().max_by_key(|it| it.1)
+            && let Some((cause, given)) =
+                causes.into_iter().max_by_key(|it| it.1.values().sum::<u32>())
+            && let Some((description, _)) = given.into_iter().max_by_key(|it| it.1)
         {
             let from_us = from.as_micros();
             self.longest = Some(Pause { from_us, length_us, cause: cause.into(), description });
@@ -174,5 +215,5 @@ impl Collector {
 fn extend(pause: &mut Option<OpenPause>, from: Time, cause: &'static str, why: &dyn fmt::Display) {
     let pause = pause.get_or_insert(OpenPause { from, causes: BTreeMap::new() });
     pause.from = pause.from.min(from);
-    *pause.causes.entry((cause, why.to_string())).or_default() += 1;
+    *pause.causes.entry(cause).or_default().entry(why.to_string()).or_default() += 1;
 }

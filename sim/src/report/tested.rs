@@ -139,8 +139,7 @@ pub(crate) fn counters(model: &Model) -> impl Iterator<Item = &'static str> + us
 /// those of its first block.
 fn reason(config: &RunConfig, first_rules: Option<u32>) -> Option<String> {
     if let Some(configured) = config.rules {
-        let reason =
-            "a fault or a hostile validator prevented the start under the configured rules";
+        let reason = "a hostile founder prevented the start under the configured rules";
         return first_rules.filter(|it| *it < configured).map(|_| reason.to_owned());
     }
     Some(if usize::from(config.nodes) > MEMBERS {

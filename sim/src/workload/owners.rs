@@ -63,6 +63,8 @@ pub struct Owners {
     wish: Option<Wish>,
     /// The requests to upgrade, by node, life, rules and occasion.
     asked: BTreeSet<(usize, u32, u32, (Epoch, u64))>,
+    /// The same by node and rules, which is never cleared.
+    requested: BTreeSet<(usize, u32)>,
     /// The completed changes.
     pub changed: Vec<Changed>,
 }
@@ -221,6 +223,10 @@ impl Owners {
         }
         let due = self.due_rules(world);
         if state.rules() < due {
+            // Nodes get the first rules by themselves.
+            if due <= self.first_rules && world.places[chief].height == Height(0) {
+                return;
+            }
             return self.upgrade(world, due);
         }
         let Some(reconfiguration) = state.reconfiguration().cloned() else { return };
@@ -266,6 +272,9 @@ impl Owners {
         for (node, operation) in asks {
             // Not all owners act at every poll.
             if rng.below(2) == 0 {
+                if wish.has_begun {
+                    world.diagnosis.operator_step("change approved again");
+                }
                 world.submit(node, Command::Operate(operation));
             }
         }
@@ -273,14 +282,10 @@ impl Owners {
 
     /// Returns the rules that the owners want by now.
     fn due_rules(&self, world: &World) -> u32 {
-        let config = &world.run_config;
-        match (config.upgrade_ms, config.rules) {
-            (Some(ms), _) if !self.is_finishing && world.now.as_micros() < ms * 1_000 => {
-                if world.checks.tally.height > 0 { self.first_rules } else { rules::FIRST }
-            }
-            // Nodes start with these rules by themselves, unless a fault prevents it.
-            (None, Some(2..)) if world.checks.tally.height == 0 => rules::FIRST,
-            _ => self.final_rules,
+        let is_early = |ms: u64| !self.is_finishing && world.now.as_micros() < ms * 1_000;
+        match world.run_config.upgrade_ms.is_some_and(is_early) {
+            true => self.first_rules,
+            false => self.final_rules,
         }
     }
 
@@ -302,6 +307,14 @@ impl Owners {
             };
             let (life, epoch) = (world.places[index].life, state.meta().epoch);
             if self.asked.insert((index, life, version, (epoch, attempt))) {
+                let is_repeated = !self.requested.insert((index, version));
+                world.diagnosis.operator_step(if version <= self.first_rules {
+                    "upgrade requested after a start with older rules"
+                } else if is_repeated {
+                    "upgrade requested again"
+                } else {
+                    "upgrade requested"
+                });
                 world.upgrade(index, version);
             }
         }

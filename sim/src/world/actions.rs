@@ -77,6 +77,7 @@ impl World {
                 self.beliefs.executed(self.places[index].height, node.state());
                 self.check_beliefs();
             }
+            self.check_first_rules(index);
             self.check_duties(index);
             self.note_withheld(index);
             self.check_policies(index);

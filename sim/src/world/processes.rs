@@ -23,6 +23,9 @@ impl World {
     pub fn start(&mut self, node: usize) {
         self.apply_config_copy();
         let it = &mut self.places[node];
+        if it.disk.full || it.disk.unreadable {
+            self.diagnosis.operator_step("disk repaired");
+        }
         (it.disk.full, it.disk.unreadable) = (false, false);
         if it.process.is_some() || it.gone {
             return;
@@ -70,6 +73,7 @@ impl World {
         let (begins, records) = it.disk.image().unwrap_or_else(|_| {
             // A driver refuses the journal. An operator then removes it and declares it lost.
             *self.counters.entry("damaged journal refused").or_default() += 1;
+            self.diagnosis.operator_step("damaged journal removed");
             it.disk.wipe();
             it.lost = true;
             self.checks.lost_journal(index);
@@ -84,6 +88,8 @@ impl World {
             let rng = self.seeds.fork(&format!("hostile {index} {life}"));
             let mut hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
             hostile.extend(&self.extensions);
+            let rng = self.seeds.fork(&format!("founder {index} {life}"));
+            hostile.found(&self.run_config, self.owners.first_rules, rng);
             let victim = self.places.get(plan::first_honest(&self.roles));
             if let Some(victim) =
                 victim.filter(|_| self.run_config.has_script(Script::StrandedRoll))
@@ -91,12 +97,16 @@ impl World {
                 hostile.strand_rolls_of(victim.keypair.peer(), self.owners.first_rules);
             }
             if self.run_config.has_script(Script::KeptShares) {
-                hostile.keep_shares(self.owners.first_rules);
+                hostile.keep_shares();
             }
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
-            node.begin_with_rules(self.owners.first_rules);
+            if self.run_config.has_script(Script::NamedRules) {
+                node.require_first_rules(self.owners.first_rules);
+            } else {
+                node.begin_with_rules(self.owners.first_rules);
+            }
             node.enable_diagnostics();
             node.set_dealer_removal(!self.run_config.has_script(Script::ManualRemoval));
             if self.run_config.offloading && self.jobs.draw_use() {
@@ -184,6 +194,7 @@ impl World {
         it.client.requests.clear();
         it.client.pushed = None;
         self.note(Kind::Stop, node, 0);
+        self.excuse_pauses_without(node);
         let mut running = (0..self.places.len()).filter_map(|index| self.node(index));
         if !running.any(|it| it.validators().0.index(&it.address().peer).is_some()) {
             self.diagnosis.lost_validators(self.now);

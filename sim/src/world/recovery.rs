@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
-use bitcraps_protocol::chain::StateKey;
+use bitcraps_protocol::chain::{StateKey, rules};
 use bitcraps_protocol::craps::{Phase, Table};
 use bitcraps_protocol::event::CommandId;
 use bitcraps_protocol::light::Query;
@@ -39,6 +39,10 @@ const LIGHT_POLL_US: u64 = 16_000_000;
 /// Maximum time until a throw by the house for the run to wait for it.
 const DUE_SOON_MS: u64 = 6_000;
 
+/// The further hops of a network that has no block yet. It must first end epoch 0, in which the view
+/// timeout needs up to twenty round trips to outgrow a slow link.
+const FOUNDING_HOPS: u64 = 40;
+
 /// The time after which a node closes a link whose handshake is incomplete.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -66,6 +70,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     world.query_stranded_receipts();
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
+    world.pauses.end();
     exclusion::run(world, &mut core)?;
     rollback::run(world)
 }
@@ -133,7 +138,10 @@ fn require_progress(
     let full: BTreeSet<usize> = core.range(..world.run_config.full_node_count()).copied().collect();
     let goal = world.checks.tally.height + world.run_config.blocks;
     let pending = transfers(world, &full);
-    let mut deadline = Deadline::new(world, core, 0);
+    let config = &world.run_config;
+    let is_founding = world.checks.tally.height == 0 && world.owners.first_rules > rules::FIRST;
+    let founding_us = FOUNDING_HOPS * (config.link.latency.most() + config.disk.most());
+    let mut deadline = Deadline::new(world, core, u64::from(is_founding) * founding_us);
     let mut seen = Vec::new();
     world.phase.recovery = Some(format!("every node must reach height {goal}"));
     let result = loop {
@@ -196,6 +204,7 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
                 // node, so that each preparation expires. Retry once without play.
                 world.is_playing = false;
                 world.count("play stopped for a validator change");
+                world.diagnosis.operator_step("play stopped for a validator change");
                 catch_up = Deadline::new(world, core, 0);
             } else if catch_up.has_passed(world) {
                 let (blocks, missing) = (height - start, world.owners.missing(world));
@@ -351,6 +360,7 @@ fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), 
         // Every player looks up its balance. By polling alone, the unluckiest of thousands catches
         // up only after hundreds of further blocks.
         for node in &lights {
+            world.diagnosis.operator_step("balance looked up on a light node");
             world.query(*node, Query::Entry(StateKey::Account(world.address(*node).peer)));
         }
     }
@@ -449,7 +459,7 @@ fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
 }
 
 /// Explains why links do not come up, if their latency is the reason.
-fn slow_handshakes(config: &RunConfig) -> Option<String> {
+pub(super) fn slow_handshakes(config: &RunConfig) -> Option<String> {
     let latency = Duration::from_micros(config.link.latency.typical());
     (3 * latency >= HANDSHAKE_TIMEOUT).then(|| {
         format!(

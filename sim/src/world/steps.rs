@@ -154,6 +154,7 @@ impl World {
     pub(super) fn inflict(&mut self, fault: TimedFault) {
         self.digest.bytes(format!("{fault:?}").as_bytes());
         self.recorder.inflict(self.now, &fault);
+        self.pauses.end();
         match fault {
             TimedFault::Crash { place: node, kept_permille, lied } => {
                 self.crash(usize::from(node), kept_permille, lied);

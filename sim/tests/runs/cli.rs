@@ -162,8 +162,8 @@ fn a_report_explains_older_rules() {
         ("--dice-key dealer", "rules 1; a dealt", "the configuration has a dealt dice key"),
         ("--config config.json", "rules 1; a generated", "the configuration has no `rules`"),
         ("--upgrade 100ms", "rules 1 (", "an upgrade has to start from them"),
-        // With this seed, the hostile validator leads the first view.
-        ("--strategy censor --seed 2", "rules 1 (", "a fault or a hostile validator"),
+        // With this seed, the greetings lower the first rules.
+        ("--strategy censor --script false-greetings --seed 1", "rules ", "a hostile founder"),
     ] {
         let ran = shell.run(&format!("run {options} {SHORT}"));
         ran.says(&format!("tested: {tested}")).says(&format!("  older rules, because {reason}"));
@@ -311,6 +311,8 @@ fn every_example_scenario_plays_and_has_its_scripted_faults() {
         ("waits", json!({"wait for a roll after a restart": 3})),
         ("outage", json!({"wait for a roll after the quorum's return": 1})),
         ("absent-validator", json!({"wait for a change without a validator": 1})),
+        ("slow-founders", json!({"first block in time": 1})),
+        ("hostile-founder", json!({"first block in time": 1})),
         ("kept-shares", json!({"wait for shares that an aggregator kept": 3})),
     ];
     let (shell, directory) =

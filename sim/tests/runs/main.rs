@@ -6,6 +6,7 @@ mod crash_everywhere;
 mod deploy;
 mod diagnosis;
 mod extensions;
+mod founding;
 mod isolated;
 mod mistakes;
 mod networks;

@@ -14,6 +14,7 @@ use crate::block::{Header, ValidatorIndex, View};
 use crate::chain::{BlockError, State};
 use crate::diagnostic::{
     BlockFault, Diagnostic, DiceWait, DiceWaitCause, KeyStep, Stall, StallCause, Validators,
+    ViewFailure,
 };
 use crate::time::Time;
 
@@ -22,6 +23,9 @@ const MAX_QUEUED: usize = 256;
 
 /// The shortest wait that is a stall.
 const MIN_STALL: Duration = Duration::from_secs(2);
+
+/// The round trip of the slowest link that completes its handshake.
+const MAX_ROUND_TRIP: Duration = Duration::from_secs(7);
 
 pub(super) const AWAITS_DISK: &str =
     "this validator's disk is slow or hangs: its votes wait for a sync of the journal";
@@ -35,6 +39,8 @@ pub(super) struct Diagnostics {
     key_steps: Vec<(DiceKeyId, KeyStep)>,
     /// The latest invalid block of this epoch that is above the final one.
     invalid: Option<InvalidBlock>,
+    /// Likewise the latest view that failed, with its leader.
+    failed: Option<(View, ValidatorIndex, ViewFailure)>,
 }
 
 #[derive(Debug)]
@@ -47,6 +53,9 @@ struct InvalidBlock {
 impl Diagnostics {
     pub(super) fn push(&mut self, diagnostic: Diagnostic) {
         let Some(queue) = &mut self.queue else { return };
+        if let Diagnostic::ViewFailed { view, leader, reason, .. } = diagnostic {
+            self.failed = Some((view, leader, reason));
+        }
         if queue.len() == MAX_QUEUED {
             queue.pop_front();
             self.dropped += 1;
@@ -61,9 +70,10 @@ impl Diagnostics {
         }
     }
 
-    /// Forgets an invalid block up to `view`, which the chain has passed.
+    /// Forgets an invalid block and a failure up to `view`, which the chain has passed.
     pub(super) fn settle(&mut self, view: View) {
         self.invalid.take_if(|it| it.view <= view);
+        self.failed.take_if(|it| it.0 <= view);
     }
 
     /// Reports the key generations that have reached a new step in the final `state`.
@@ -132,12 +142,14 @@ impl Node {
             return None;
         } else if self.sync.is_downloading() {
             (StallCause::Other, Vec::new(), "this node is downloading a snapshot".to_string())
-        } else if awaited.is_empty() {
-            let reason = Some(self.waiting_for()).filter(|it| !it.is_empty());
-            (StallCause::Other, awaited, reason.unwrap_or_else(|| "a block is overdue".into()))
-        } else {
+        } else if let Some(failure) = self.failure_despite_quorum(now, &awaited) {
+            failure
+        } else if awaited.len() > self.consensus.validators().faults() {
             let description = self.describe_absence(&awaited);
             (StallCause::AbsentValidators, awaited, description)
+        } else {
+            let reason = Some(self.waiting_for()).filter(|it| !it.is_empty());
+            (StallCause::Other, Vec::new(), reason.unwrap_or_else(|| "a block is overdue".into()))
         };
         Some(Stall { cause, waited, validators, description })
     }
@@ -195,9 +207,43 @@ impl Node {
         Some((leader, self.actions.diagnostics().describe_invalid()?)).filter(|_| !lacks_quorum)
     }
 
+    /// Why views fail, unless so many of the `awaited` validators are absent that none can end.
+    fn failure_despite_quorum(
+        &self,
+        now: Time,
+        awaited: &[ValidatorIndex],
+    ) -> Option<(StallCause, Vec<ValidatorIndex>, String)> {
+        let failed = self.actions.diagnostics().failed;
+        let has_late_blocks = self.consensus.tip().view > self.consensus.finalized().view.next();
+        if failed.is_none() && !has_late_blocks {
+            return None;
+        }
+        // Views have ended since the last final block, so votes may only be slow.
+        let is_overdue = self.consensus.overtime(now) > Some(MAX_ROUND_TRIP);
+        let absent = awaited.iter().filter(|it| is_overdue || !self.reaches(**it));
+        if absent.count() > self.consensus.validators().faults() {
+            return None;
+        }
+        if let Some((founders, description)) = self.first_rules_dispute() {
+            return Some((StallCause::FirstRules, founders, description));
+        }
+        let Some((_, leader, reason)) = failed else {
+            let description = "a quorum votes for blocks, but too late to make them final";
+            return Some((StallCause::FailedViews, Vec::new(), description.into()));
+        };
+        let description = format!(
+            "views fail although a quorum votes, most recently that of validator {leader}: {reason}"
+        );
+        Some((StallCause::FailedViews, vec![leader], description))
+    }
+
     fn reaches_leader(&self) -> bool {
-        let leader = self.validator(self.consensus.validators().leader(self.consensus.view()));
-        leader.is_some_and(|peer| self.mesh.is_linked(peer) || self.mesh.is_near(peer))
+        self.reaches(self.consensus.validators().leader(self.consensus.view()))
+    }
+
+    fn reaches(&self, validator: ValidatorIndex) -> bool {
+        let peer = self.validator(validator);
+        peer.is_some_and(|peer| self.mesh.is_linked(peer) || self.mesh.is_near(peer))
     }
 
     fn describe_absence(&self, awaited: &[ValidatorIndex]) -> String {

@@ -127,6 +127,9 @@ impl Node {
 
     pub(super) fn report_verdict(&mut self, block: &Block, verdict: &Result<(), BlockError>) {
         let hash = block.hash();
+        if verdict.is_ok() {
+            self.note_first_proposal(block);
+        }
         if let Err(invalid) = verdict {
             self.report_rejection(&block.header, BlockFault::Invalid(invalid.clone()));
             if self.consensus.is_candidate(&hash) {
@@ -178,6 +181,9 @@ impl Node {
         self.resolve_transactions(height, executed, finalized.dropped);
         self.report_settled(effects.settled);
         self.submit_accusations();
+        if height.0 == 1 {
+            self.report_first_rules();
+        }
         self.continue_upgrade();
         self.continue_removal();
     }

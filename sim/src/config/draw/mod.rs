@@ -39,6 +39,13 @@ impl RunConfig {
         if config.byzantine > 0 {
             config.scripts.insert(Script::NearMisses);
         }
+        // An aim may need blocks while an honest founder is away.
+        if config.byzantine > 0 && aim.is_none() && config.rules > Some(rules::FIRST) {
+            let mut rng = root(seed).fork("drawn founders");
+            let odds =
+                [(Script::OlderRules, 2), (Script::FalseGreetings, 3), (Script::NamedRules, 3)];
+            config.scripts.extend(odds.iter().filter(|it| rng.below(it.1) == 0).map(|it| it.0));
+        }
         // Other runs are over before the real wait, and would have no rolls.
         if !config.has_script(Script::StrandedRoll) {
             config.scaled.insert(Scaled::KeyWait);

@@ -133,7 +133,7 @@ pub(super) fn growth(rng: &mut Rng) -> Result<()> {
 }
 
 /// A new network starts with the newest rules that every validator's latest greeting announces
-/// (`protocol/docs/epochs.md`, "First change"). The greetings of other peers do not count.
+/// (`protocol/docs/epochs.md`, "First rules"). The greetings of other peers do not count.
 pub(super) fn first_rules(rng: &mut Rng) -> Result<()> {
     const VALIDATORS: usize = 4;
     let script = Script::new(VALIDATORS, rng)?;
@@ -142,8 +142,6 @@ pub(super) fn first_rules(rng: &mut Rng) -> Result<()> {
     let peers = [0, 1, VALIDATORS + 1].map(|at| &script.members[at]);
     let links = peers.iter().map(|it| rig.connect(it)).collect::<Result<Vec<_>>>()?;
     let mut announced = [rules::NEWEST; 3];
-    // An attempt is repeated early only with older rules than ever before.
-    let mut lowest = u32::MAX;
     for _ in 0..12 {
         let at = rng.below(3) as usize;
         announced[at] = pick(rng, &[2, 3, 4, 5]);
@@ -155,9 +153,7 @@ pub(super) fn first_rules(rng: &mut Rng) -> Result<()> {
         let supported = announced[0].min(announced[1]);
         let block = rig.machine.block_as_leader().context("it cannot build a block")?;
         let proposed = Closing::of_body(&block.body).map(|it| it.rules);
-        let expected = (supported < lowest).then_some(supported);
-        same(&format!("the rules after greetings for {announced:?}"), proposed, expected)?;
-        lowest = lowest.min(supported);
+        same(&format!("the rules after greetings for {announced:?}"), proposed, Some(supported))?;
     }
     Ok(())
 }

@@ -258,6 +258,7 @@ impl Rollback<'_> {
             if self.faults == 0 && self.status(node).is_some_and(|it| it.abstains.is_some()) {
                 self.world.log(Some(node), "Restarts with --accept-lost-journal".to_owned());
                 self.world.count("operator overrode a lost journal");
+                self.world.diagnosis.operator_step("lost journal overridden");
                 self.world.crash(node, 1_000, 0);
                 self.world.places[node].overrides = true;
                 self.world.start(node);
@@ -312,6 +313,7 @@ impl Rollback<'_> {
     /// Starts a node without its chain, as `bitcraps store reset` does.
     fn reset(&mut self, node: usize, why: &str) {
         self.world.log(Some(node), format!("Is reset: {why}"));
+        self.world.diagnosis.operator_step("node reset");
         self.world.recorder.went_back(self.world.now, node, 0);
         self.world.history.views.remove(&node);
         let keys = self.world.places[node].keys.clone();

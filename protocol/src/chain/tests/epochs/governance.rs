@@ -72,7 +72,7 @@ fn validator_votes_only_for_wanted_and_supported_rules() {
         [(1, 3, [false, false]), (2, 3, [true, false]), (3, 2, [true, false]), (3, 3, [true, true])]
     {
         let mut epochs = Epochs::at_genesis();
-        epochs.net.chain.want_start_with(wanted);
+        epochs.net.chain.want_upgrade_to(wanted);
         epochs.net.chain.set_supported_rules(supported);
         let blocks = [2, 3].map(|rules| epochs.first_closing(epochs.net.tip, rules).0);
         assert_eq!(blocks.map(|block| epochs.net.chain.objection(&block).is_none()), votes);

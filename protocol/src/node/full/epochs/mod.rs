@@ -6,6 +6,7 @@
 //! it get messages of epochs after 0; the others are served up to the end of epoch 0.
 
 mod accusations;
+mod founding;
 pub(super) mod removal;
 pub(crate) mod standing;
 pub(crate) mod tracker;

@@ -21,6 +21,8 @@ use crate::wire::{Text, limits};
 pub struct ValidatorReport {
     /// Validators that provably broke the rules.
     pub marked: Vec<Marked>,
+    /// The validators that announce an older release, each with the newest rules that it supports.
+    pub older_validators: Vec<(PeerId, u32)>,
     /// Whether this node may go offline, if a validator change removes it.
     pub leaving: Option<Leaving>,
     /// The indexes of the validators whose votes in the current view have arrived, in order.
@@ -89,6 +91,7 @@ impl Node {
         let (build_failures, last_build_failure) = self.proposer.failures();
         let standing = ValidatorReport {
             members,
+            older_validators: self.epochs.outdated().collect(),
             voted,
             build_failures,
             last_build_failure: last_build_failure.map(String::from),

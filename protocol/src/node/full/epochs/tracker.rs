@@ -57,13 +57,17 @@ impl Epochs {
         }
     }
 
-    /// Records the newest rules that a validator's release supports.
-    pub(super) fn set_supported_rules(&mut self, peer: PeerId, version: u32) {
+    /// Records the newest rules that a validator's release supports. Returns whether they changed.
+    pub(super) fn set_supported_rules(&mut self, peer: PeerId, version: u32) -> bool {
         if version < rules::NEWEST {
-            self.outdated.insert(peer, version.max(rules::RECONFIGURATION));
+            self.outdated.insert(peer, version) != Some(version)
         } else {
-            self.outdated.remove(&peer);
+            self.outdated.remove(&peer).is_some()
         }
+    }
+
+    pub(super) fn outdated(&self) -> impl Iterator<Item = (PeerId, u32)> {
+        self.outdated.iter().map(|(peer, version)| (*peer, *version))
     }
 
     /// The newest rules that no validator is known to lack.

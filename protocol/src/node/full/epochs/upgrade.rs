@@ -8,24 +8,11 @@ use core::cmp::Reverse;
 use crate::beacon::generation::MEMBERS;
 use crate::chain::{Change, ChangeError, Operation, PROPOSAL_MS, Proposal, Rejection, rules};
 use crate::event::{CommandError, CommandId};
-use crate::identity::PeerId;
 use crate::node::full::Node;
 use crate::time::Time;
 use crate::wire::{Hash, List};
 
 impl Node {
-    /// Starts a network that has no blocks with the newest rules, if a quorum of its validators
-    /// does the same. Has no effect on a network that has blocks.
-    pub const fn begin_with_newest_rules(&mut self) {
-        self.begin_with_rules(rules::NEWEST);
-    }
-
-    /// Like [`begin_with_newest_rules`](Self::begin_with_newest_rules), with no rules later than
-    /// `version`. With [`rules::FIRST`], the network stays in epoch 0.
-    pub const fn begin_with_rules(&mut self, version: u32) {
-        self.chain.want_start_with(version);
-    }
-
     /// Like [`Command::Upgrade`](crate::event::Command::Upgrade), to no rules later than `version`.
     ///
     /// # Errors
@@ -106,13 +93,6 @@ impl Node {
         if let Ok(id) = self.sign(operation).and_then(|signed| self.submit_local(signed)) {
             self.pending.remove_command(&id);
         }
-    }
-
-    /// Records the newest rules that a peer supports, according to its greeting.
-    pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
-        let is_validator = self.consensus.validators().index(&peer).is_some();
-        self.epochs.set_supported_rules(peer, if is_validator { version } else { rules::NEWEST });
-        self.chain.set_supported_rules(self.epochs.supported_rules());
     }
 
     /// Whether this node is a validator without a pending vote, and no change is being prepared,
