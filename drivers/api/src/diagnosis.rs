@@ -26,9 +26,9 @@ pub struct DiceWaitView {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct StallView {
-    /// `disk`, `absent_validators`, `invalid_block` or `other`.
+    /// `disk`, `absent_validators`, `invalid_block`, `first_rules`, `failed_views` or `other`.
     pub cause: String,
-    /// The indexes of the validators that are absent, or whose blocks are invalid.
+    /// The indexes of the validators that the description names.
     pub validators: Vec<u16>,
     /// The length of the wait in milliseconds.
     pub waited_ms: u64,
@@ -61,7 +61,7 @@ pub struct TimeAheadView {
 pub struct DiagnosticView {
     /// The time on the node's clock, in Unix milliseconds.
     pub time_ms: u64,
-    /// `view_failed`, `block_rejected`, `jumped`, `catch_up`, `key_generation` or `dropped`.
+    /// `view_failed`, `block_rejected`, `jumped`, `catch_up`, `key_generation`, `rules` or `dropped`.
     pub kind: String,
     /// The reason or step, as in the `bitcraps_diagnostics_total` metric.
     pub reason: String,

@@ -104,9 +104,9 @@ pub use request::{
 };
 pub use seat::{ClosedView, PlayedView, PlayerView, RolledView, StandingView};
 pub use status::{
-    AwayView, BanView, ConditionView, DiceView, GatewayProblem, GatewayView, LeavingView, Path,
-    PeerView, PendingKeyView, PluginView, PrivateView, RelayView, RouteView, SnapshotView,
-    StatusView, UnreachableView, status,
+    AwayView, BanView, ConditionView, DiceView, GatewayProblem, GatewayView, LeavingView,
+    OlderValidatorView, Path, PeerView, PendingKeyView, PluginView, PrivateView, RelayView,
+    RouteView, SnapshotView, StatusView, UnreachableView, status,
 };
 pub use table::{BetView, SeatView, TableSummary, TableView, find_table, table_not_found, tables};
 pub use transaction::{TransactionState, TransactionView};

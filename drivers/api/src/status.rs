@@ -51,6 +51,9 @@ pub struct ConditionView {
     /// Validators with proven misbehaviour. The next change removes them.
     #[serde(default)]
     pub marked: Vec<MarkView>,
+    /// Validators that announce a release with older rules.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub older_validators: Vec<OlderValidatorView>,
     /// Whether the node may go offline, if it is a validator that a change removes.
     #[serde(default)]
     pub leaving: Option<LeavingView>,
@@ -122,6 +125,17 @@ pub struct RouteView {
     pub peer: String,
     /// `direct` on a UDP path, or `relayed` by a gateway.
     pub route: String,
+}
+
+/// A validator that announces a release with older rules.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct OlderValidatorView {
+    /// The validator's public key.
+    pub peer: String,
+    /// The newest rules that it claims to support.
+    pub rules: u32,
 }
 
 /// The node's connection to one of its gateways.
@@ -408,6 +422,7 @@ impl ConditionView {
             link_page: None,
             life: None,
             marked: Vec::new(),
+            older_validators: Vec::new(),
             stranded_rolls: None,
             leaving: None,
             plugins: Vec::new(),
@@ -434,6 +449,10 @@ impl ConditionView {
     #[must_use]
     pub fn with_standing(self, standing: &ValidatorReport) -> Self {
         let marked = standing.marked.iter().map(MarkView::of).collect();
+        let older = |(peer, rules): &(PeerId, u32)| OlderValidatorView {
+            peer: peer.to_string(),
+            rules: *rules,
+        };
         let leaving = standing.leaving.map(LeavingView::of);
         let members =
             standing.members.as_ref().map(|it| it.iter().map(PeerId::to_string).collect());
@@ -441,6 +460,7 @@ impl ConditionView {
         let (congested, paced) = (standing.is_congested, standing.is_paced);
         Self {
             marked,
+            older_validators: standing.older_validators.iter().map(older).collect(),
             stranded_rolls: standing.stranded_rolls.clone(),
             leaving,
             members,

@@ -18,7 +18,7 @@ const OMITTED: [&[&str]; 4] = [
     // They are meant for one start.
     &["accept-lost-journal", "new-link", "new-night", "no-approve", "private", "found", "isolated"],
     // They are remembered in other files.
-    &["backup", "via", "via-roots", "remove-dealers"],
+    &["backup", "via", "via-roots", "remove-dealers", "first-rules"],
     // No game starts with them.
     &["light", "help"],
 ];

@@ -88,7 +88,7 @@ fn to_file(config: &Settings) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 37] = [
+    let settings: [(&str, Value); 38] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("listen_wait", or(config.listen_wait.value.map(|it| it.as_secs()), OFF)),
@@ -120,6 +120,7 @@ fn to_file(config: &Settings) -> String {
         ("found", list(&config.found.value)),
         ("security", config.security.value.name().into()),
         ("remove_dealers", config.remove_dealers.value.into()),
+        ("first_rules", or(config.first_rules.value, "auto")),
         ("max_games", or(config.max_games.value, OFF)),
         ("session_timeout", or(config.session_timeout.value.map(|it| it.as_secs()), OFF)),
         ("max_bandwidth_mbps", or(config.max_bandwidth_mbps.value, OFF)),

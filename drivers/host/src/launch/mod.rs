@@ -12,7 +12,7 @@ use std::ops::ControlFlow;
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::chat::Room;
-use bitcraps_protocol::event::Notice;
+use bitcraps_protocol::event::{Fault, Notice};
 use bitcraps_protocol::identity::{Address, Keypair};
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_store::Identity;
@@ -201,6 +201,13 @@ fn log(node: &str, view: View, height: Height, notice: &Notice, halt: Option<Hal
     match notice {
         Notice::PeerUp { peer, link } => log_at!(info, peer = %peer.short(), %link, "connected"),
         Notice::PeerDown { peer } => log_at!(info, peer = %peer.short(), "disconnected"),
+        Notice::Misbehaved { link, fault: fault @ Fault::WrongNetwork, response, .. } => {
+            log_at!(
+                warn, %link, ?fault, %response,
+                "a peer belongs to another network; if it should be in this one, both need the \
+                 same genesis file or ticket"
+            );
+        }
         Notice::Misbehaved { link, peer, fault, response } => {
             let peer = peer.map(|peer| peer.short());
             log_at!(

@@ -33,6 +33,7 @@ mod fast_clock;
 #[cfg(feature = "s3")]
 mod fault;
 mod first_minute;
+mod first_rules;
 mod full_game;
 mod game;
 #[cfg(feature = "internet")]

@@ -75,7 +75,11 @@ impl Recorder {
         let reason = diagnostic.reason();
         let is_failed_view = matches!(diagnostic, Diagnostic::ViewFailed { .. });
         let warns = is_fault(diagnostic, status) && !self.diagnosis.is_muted();
-        let throttle = self.throttles.entry((kind, reason, leader)).or_insert(Throttle::new(1));
+        let subject = match diagnostic {
+            Diagnostic::OlderRelease { validator, .. } => Some(validator.0),
+            _ => leader,
+        };
+        let throttle = self.throttles.entry((kind, reason, subject)).or_insert(Throttle::new(1));
         match warns.then(|| throttle.admit(now)).flatten() {
             // The logger also limits each call site, and failed views must not crowd out the rest.
             Some(suppressed) if is_failed_view => {

@@ -10,8 +10,14 @@ use bitcraps_protocol::time::Time;
 use super::disk::SyncTimes;
 use super::throttle::Throttle;
 
-pub(crate) const STALL_CAUSES: [StallCause; 4] =
-    [StallCause::Disk, StallCause::AbsentValidators, StallCause::InvalidBlock, StallCause::Other];
+pub(crate) const STALL_CAUSES: [StallCause; 6] = [
+    StallCause::Disk,
+    StallCause::AbsentValidators,
+    StallCause::InvalidBlock,
+    StallCause::FirstRules,
+    StallCause::FailedViews,
+    StallCause::Other,
+];
 
 /// The shortest wait without a known cause that is reported. A busy machine causes shorter ones.
 const UNEXPLAINED_WAIT: Duration = Duration::from_secs(10);
@@ -51,6 +57,12 @@ fn describe(cause: StallCause, waited: Duration, description: String) -> StallVi
         }
         StallCause::InvalidBlock => {
             "compare the validators' releases, and report this with `bitcraps bugreport`"
+        }
+        StallCause::FirstRules => {
+            "start all founders with the same --first-rules, and update those that lack these rules"
+        }
+        StallCause::FailedViews => {
+            "timeouts adapt to slow links; if this lasts, run `bitcraps doctor` on the validators"
         }
         _ => "`bitcraps status` shows what the node is waiting for",
     };
@@ -102,6 +114,10 @@ impl StallLog {
         };
         let is_new = !episode.reminders.contains_key(cause);
         if episode.reminders.entry(cause.clone()).or_insert(Throttle::new(1)).admit(now).is_none() {
+            return;
+        }
+        // A few views fail at the end of any outage. If that lasts, a reminder says so.
+        if is_new && episode.logged.is_some() && cause == StallCause::FailedViews.name() {
             return;
         }
         let node = &self.node;

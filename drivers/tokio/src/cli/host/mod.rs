@@ -28,6 +28,7 @@ use std::cell::Cell;
 
 use anyhow::bail;
 use bitcraps_host::rescue::{ASK_FRIENDS, Start, is_loss_accepted};
+use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -74,6 +75,12 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
     if !data_dir.has_genesis() {
+        if let Some(version) = config.first_rules.value.filter(|it| *it < HOSTED) {
+            bail!(Usage(format!(
+                "rules {version} have no hosted games: pass --first-rules {HOSTED} or later, or \
+                 --first-rules auto"
+            )));
+        }
         night::check_first(&host, &data_dir, &rules, SUPPLY)?;
     }
     let has_started = watch::Sender::new(false);

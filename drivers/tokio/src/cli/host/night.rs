@@ -16,7 +16,7 @@ use bitcraps_host::api::{
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
+use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
@@ -256,12 +256,12 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
         let condition = client.condition().await?;
         let (rules, status) = (client.changes().await?.rules, &condition.status);
         let is_ready = client.health("ready").await.is_ok_and(|health| health.ok);
-        // A new network leaves its first rules together with its first dice key.
         if is_ready && status.dice.version.is_some() {
             if rules >= HOSTED {
                 return Ok(condition.status.peer);
             }
-            if rules > FIRST || status.insecure_dealer {
+            // A new network gets its rules with its first block.
+            if status.height > 0 {
                 bail!(Usage(format!(
                     "this network has rules {rules}, and a game needs rules {HOSTED}: start it with \
                      `bitcraps node`, and have its validators run `network upgrade`"
@@ -280,7 +280,13 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
             reported = Instant::now();
             // A restored host waits for its friends' blocks, as it has said.
             if status.validators > 1 || status.abstains.is_some() || status.halted.is_some() {
-                aside(&status.waiting_for);
+                match &condition.stall {
+                    Some(stall) if status.height == 0 => {
+                        aside(&format!("{}; {}", stall.description, stall.next));
+                    }
+                    _ if status.waiting_for.is_empty() => aside("waiting for the next block"),
+                    _ => aside(&status.waiting_for),
+                }
             }
         }
         sleep(POLL_INTERVAL).await;

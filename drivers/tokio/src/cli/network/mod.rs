@@ -2,6 +2,7 @@
 
 pub(super) mod change;
 pub(super) mod export_page;
+pub(super) mod founding;
 #[cfg(feature = "internet")]
 pub(super) mod gateway;
 pub(super) mod nearby;
@@ -16,7 +17,8 @@ use bitcraps_host::api::night::counted;
 use bitcraps_host::api::{
     ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
 };
-use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::beacon::generation::MEMBERS;
+use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
@@ -121,7 +123,7 @@ fn describe(view: &ChangesView, status: &StatusView) -> String {
         called.join(", ")
     )];
     lines.extend(status.trust().as_ref().map(validators::sentences));
-    lines.extend(validators::upgrade(view));
+    lines.extend(validators::upgrade(view, status));
     if let Some(preparing) = &view.preparing {
         let next: Vec<&str> = preparing.validators.iter().map(|it| it.called.as_str()).collect();
         lines.push(format!("next: {}; {}", next.join(", "), preparing.state));
@@ -156,14 +158,22 @@ struct View {
     genesis: String,
     /// The key file of a private network.
     network_key: Option<String>,
+    /// The `--first-rules` with which each validator starts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_rules: Option<u32>,
 }
 
 fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Result<()> {
-    let NewNetwork { validators, name, chips, out, insecure_dealer, private } = network;
+    let NewNetwork { validators, name, chips, out, first_rules, insecure_dealer, private } =
+        network;
     let cards = cards(&validators)?;
     let allocations = cards.iter().map(|card| (card.address, Chips(chips))).collect();
     let name = Text::new(name).map_err(|error| Usage(format!("the network's name is {error}")))?;
     let count = cards.len();
+    if count > MEMBERS && first_rules > Some(rules::FIRST) {
+        let reason = format!("more than {MEMBERS} validators stay on rules 1: omit --first-rules");
+        return Err(Usage(reason).into());
+    }
     let bits = ProofOfWork::DEFAULT_BITS;
     let genesis = if insecure_dealer {
         Genesis::insecure(name, cards, allocations, now(), bits, &mut entropy()?)
@@ -178,6 +188,9 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         }
         None => {
             data_dir.adopt(&genesis)?;
+            if first_rules.is_some() {
+                data_dir.set_first_rules(first_rules)?;
+            }
             data_dir.genesis_path()
         }
     };
@@ -201,6 +214,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         insecure_dealer,
         genesis: path.display().to_string(),
         network_key,
+        first_rules,
     };
     warn_of_few(count);
     if insecure_dealer {
@@ -218,10 +232,13 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             ),
             None => (view.genesis.clone(), "give this file to the other validators", ""),
         };
+        let named = first_rules.map(|it| format!(" --first-rules {it}")).unwrap_or_default();
+        let older = first_rules.map_or("", |_| "\nreleases before 0.7 omit --first-rules");
         format!(
             "created the network \"{}\" ({}) with {}: {files}\n{give}; each \
-             runs:\n  bitcraps node --genesis FILE{flag}\nbehind routers, start the first with \
-             `node --via GATEWAY`; the others pass the ticket from its `invite` to `join`",
+             runs:\n  bitcraps node --genesis FILE{flag}{named}\nbehind routers, start the first \
+             with `node --via GATEWAY`; the others pass the ticket from its `invite` to \
+             `join{named}`{older}",
             view.name,
             words::short(&view.network),
             counted(count as u64, "validator"),

@@ -3,7 +3,9 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use bitcraps_host::api::{self, ApplicantView, Applications, ChangesView, ProposalView, TrustView};
+use bitcraps_host::api::{
+    self, ApplicantView, Applications, ChangesView, ProposalView, StatusView, TrustView,
+};
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
@@ -146,10 +148,10 @@ pub(crate) async fn warn_if_needed(running: &Running) {
     }
 }
 
-/// Describes an available upgrade of the rules.
-pub(crate) fn upgrade(view: &ChangesView) -> Option<String> {
+/// Describes an available upgrade of the rules. The first block needs none.
+pub(crate) fn upgrade(view: &ChangesView, status: &StatusView) -> Option<String> {
     let ChangesView { rules, known_rules, .. } = view;
-    (rules < known_rules).then(|| {
+    (rules < known_rules && status.height > 0).then(|| {
         format!(
             "the network has rules {rules}, and rules {known_rules} are available; once all nodes \
              are updated, each validator runs `network upgrade`"

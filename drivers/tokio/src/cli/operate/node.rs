@@ -13,7 +13,7 @@ use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::{DataDir, read_genesis};
+use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::internet::Via;
 use bitcraps_tokio::runtime::{Claim, Identity, Running};
 use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
@@ -28,7 +28,7 @@ use super::{admission, backup_wait, key};
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::host::advice;
-use crate::cli::network::validators;
+use crate::cli::network::{founding, validators};
 use crate::cli::output::words::short;
 use crate::cli::output::{Output, aside, quantity};
 use crate::cli::sys::{Signals, supervisor};
@@ -73,7 +73,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = &arguments.genesis {
-        data_dir.adopt(&read_genesis(path)?)?;
+        founding::adopt(&data_dir, path)?;
     }
     if let Some(path) = &arguments.network_key {
         data_dir.adopt_key_in(path)?;

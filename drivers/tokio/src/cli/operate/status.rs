@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::cli::exit::Stopped;
 use crate::cli::host::{advice, game};
-use crate::cli::network::{self, rotate, validators};
+use crate::cli::network::{self, founding, rotate, validators};
 use crate::cli::output::labels::Labels;
 use crate::cli::output::{absence, diagnosis, radio, words};
 use crate::cli::session::Session;
@@ -56,6 +56,10 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let labels = Labels::fetch(&session.client, keys.chain(proposed)).await;
     let waiting_for = absence::waiting_for_whom(&session.client, &condition).await;
     let silent = absence::silent(&session.client, &condition).await;
+    let rules = match changes {
+        Some(changes) => founding::rules(&session.client, &condition, changes).await,
+        None => Vec::new(),
+    };
     session.output.answer(&view, || {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
@@ -82,7 +86,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         text.push_str(&requests);
         if let Some(changes) = changes {
             let applicants = network::applicants(changes, &status.peer);
-            for line in applicants.into_iter().chain(validators::upgrade(changes)) {
+            for line in applicants.iter().chain(&rules) {
                 text.push_str(&format!("{line}\n"));
             }
         }

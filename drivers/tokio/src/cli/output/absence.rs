@@ -11,6 +11,15 @@ use crate::cli::host::advice;
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
 
+/// The suggested fix for founders who do not reach each other.
+pub(crate) const FOUNDING_ADVICE: &str = "start the other founders with the same genesis file, \
+    from a single `network new`, and with --peers HOST:PORT";
+
+/// Whether the node is a validator of a network that has no block yet.
+pub(crate) const fn is_founding(view: &ConditionView) -> bool {
+    view.status.height == 0 && view.status.validator.is_some() && view.status.abstains.is_none()
+}
+
 /// Formats one line per unreachable peer.
 pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
     let now = ZonedDateTime::now();
@@ -66,7 +75,8 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
-    format!("Waiting for {any}{}. {IF_LOST}", names.join(", "))
+    let next = if is_founding(view) { "The network has no block yet." } else { IF_LOST };
+    format!("Waiting for {any}{}. {next}", names.join(", "))
 }
 
 /// Returns by how many the voting validators exceed the quorum; negative if they fall short.
@@ -90,6 +100,13 @@ pub(crate) fn advice(view: &ConditionView) -> String {
     let is_served = status.validator.is_none() && reasons.all(|reason| reason.part != "blocks");
     if here >= usize::from(status.quorum) || is_served || status.halted.is_some() || is_left_out {
         return String::new();
+    }
+    if is_founding(view) {
+        let (all, needed) = (status.validators, status.quorum);
+        return format!(
+            "this node reaches {here} of {all} validators, and {needed} are needed: \
+             {FOUNDING_ADVICE}\n"
+        );
     }
     format!(
         "this node reaches {here} of {} validators, and {} are needed: nothing becomes final, and \

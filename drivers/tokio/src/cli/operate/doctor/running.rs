@@ -7,7 +7,7 @@ use bitcraps_tokio::api_client::Client;
 
 use super::{Finding, address, check};
 use crate::cli::host::game::{self, room};
-use crate::cli::network::validators;
+use crate::cli::network::{founding, validators};
 use crate::cli::operate::metrics;
 use crate::cli::output::{absence, diagnosis, words};
 
@@ -47,10 +47,9 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     if let Some(trust) = condition.status.trust() {
         checks.push(check("trust", Ok(validators::sentences(&trust))));
     }
-    if let Some(upgrade) =
-        validators::try_changes(client).await.as_ref().and_then(validators::upgrade)
-    {
-        checks.push(check("rules", Ok(upgrade)));
+    if let Some(changes) = validators::try_changes(client).await {
+        let lines = founding::rules(client, condition, &changes).await;
+        checks.extend((!lines.is_empty()).then(|| check("rules", Ok(lines.join("; ")))));
     }
     // This is advice rather than a failure, because the members play on.
     let hosted = game::try_hosted(client, &condition.status.peer).await;
@@ -98,6 +97,7 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     let missing = absence::waiting_for_whom(client, condition).await;
     let next = "start them or check connectivity; nothing becomes final until then. If their keys \
                 are lost, see `bitcraps network successor --help`";
+    let next = if absence::is_founding(condition) { absence::FOUNDING_ADVICE } else { next };
     Err((format!("{state}; {missing}"), next))
 }
 
