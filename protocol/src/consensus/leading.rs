@@ -3,7 +3,8 @@
 
 use core::iter::successors;
 
-use super::{Consensus, Demand};
+use super::round::Kind;
+use super::{Consensus, Demand, Statement};
 use crate::block::{BlockHash, Header, View};
 use crate::time::Time;
 
@@ -47,6 +48,21 @@ impl Consensus {
         let first = if tip.hash == self.tree.root_hash() { self.view } else { tip.view };
         let mut rounds = self.rounds.range(first..).take_while(|(view, _)| **view <= self.view);
         self.gathers() || rounds.any(|(_, round)| round.is_contested())
+    }
+
+    /// Whether this validator's clock was more than a view timeout ahead of the median when it
+    /// voted for the tip.
+    pub(crate) fn is_clock_ahead(&self) -> bool {
+        let Some((tip, me)) = self.highest.as_ref().zip(self.index()) else { return false };
+        let own = tip.votes().find(|vote| vote.voter == me).map(|vote| vote.statement);
+        let Some(Statement::Notarize { time, .. }) = own else { return false };
+        let lead_ms = time.0.saturating_sub(tip.median_time().0);
+        u128::from(lead_ms) > self.pacemaker.base_timeout().as_millis()
+    }
+
+    /// Whether any validator has nullified the current view.
+    pub(crate) fn has_nullify_vote(&self) -> bool {
+        self.rounds.get(&self.view).is_some_and(|it| it.heard_from(Kind::Nullify).next().is_some())
     }
 
     /// Until when the leader may collect transactions without putting the view at risk.

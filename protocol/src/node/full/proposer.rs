@@ -42,6 +42,8 @@ struct Tip {
     has_content: bool,
     /// The height that must be finalized for all content up to this block to be final.
     content_until: Height,
+    /// Whether this validator's vote for it shows a fast clock.
+    is_clock_ahead: bool,
 }
 
 impl Proposer {
@@ -77,7 +79,7 @@ impl Proposer {
             self.deadline =
                 due.map(|due| now + Duration::from_millis(due.0 - clock.0).min(MAX_WAIT));
             let is_brisk = chain.is_brisk(&hash);
-            // Only the leader deviates from the plain demand, so no other timer depends on it.
+            // Only the leader adds to the plain demand, so no other timer depends on that.
             if consensus.is_leader() {
                 // A roll needs its coin next, but a betting window and a DKG count blocks.
                 let counts_blocks = || is_brisk && chain.unrecorded(&hash).is_empty();
@@ -95,6 +97,10 @@ impl Proposer {
                     content = false;
                     self.deadline = Some(self.deadline.map_or(until, |due| due.min(until)));
                 }
+            } else if tip.is_clock_ahead && !consensus.has_nullify_vote() {
+                // A deadline may have passed only here. After a timeout, this validator could not
+                // vote for the leader's block, so it lets another one time out first.
+                content = has_coin;
             }
             // If a block's finalization fails, only that of a descendant can replace it.
             let is_unsettled = consensus.finalized().height < tip.content_until;
@@ -115,6 +121,7 @@ impl Proposer {
             bytes: consensus.body_bytes(&hash).unwrap_or(0),
             has_content: consensus.header(&hash).filter(has_content).is_some(),
             content_until: newest.map_or(Height(0), |header| header.height),
+            is_clock_ahead: consensus.is_clock_ahead(),
         };
         *self.tip.insert(tip)
     }

@@ -82,6 +82,26 @@ fn an_absent_validator_does_not_postpone_the_house_roll() {
 }
 
 #[test]
+fn a_needed_validator_with_a_fast_clock_does_not_postpone_the_house_roll() {
+    for lead_ms in [30_000, 120_000] {
+        let mut net = with_bet(4);
+        net.crash(3);
+        net.deliver(1, Event::WallClock { unix_ms: net.unix_ms() + lead_ms });
+        let bet_at = net.now;
+        // In these views, the validators learn of the crash and of the clock.
+        (0..4).for_each(|_| net.pay(4, 0, 1));
+        for _ in 0..8 {
+            net.run_for(5 * SECOND);
+            let start = net.now;
+            net.pay(4, 0, 1);
+            assert!(net.now.since(start) < SECOND / 4, "{:?}", net.now.since(start));
+        }
+        let seconds = net.now.since(bet_at).as_secs() + seconds_until_house_roll(&mut net);
+        assert!((59..=62).contains(&seconds), "{seconds} s with a lead of {lead_ms} ms");
+    }
+}
+
+#[test]
 fn only_three_outages_in_a_round_restart_the_shooters_time() {
     let mut net = with_bet(1);
     for round in [Round(1), Round(1), Round(1), Round(2)] {
