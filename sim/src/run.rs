@@ -22,7 +22,7 @@ use crate::isolated;
 use crate::network::Traffic;
 use crate::owners::Changed;
 use crate::recorder::Timeline;
-use crate::timing::Timing;
+use crate::timing::{SteadyPlay, Timing};
 use crate::world::{self, World};
 
 /// Number of events from which a run ends with component tests.
@@ -85,6 +85,9 @@ pub struct RunReport {
     /// The latencies that players saw.
     #[serde(default)]
     pub timing: Timing,
+    /// The same without the start-up and the recovery, if enough rolls were requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady_play: Option<SteadyPlay>,
     /// The longest pause, and the diagnostics of sound nodes.
     #[serde(default)]
     pub diagnosis: Diagnosis,
@@ -279,6 +282,7 @@ fn execute_alone(
         liveness,
         changed: world.owners.changed.clone(),
         timing: world.stopwatch.timing(),
+        steady_play: world.stopwatch.steady_play(config.nodes, config.workload.rolls as usize),
         diagnosis: std::mem::take(&mut world.diagnosis).finish(world.now),
         config: config.clone(),
     };
@@ -312,6 +316,7 @@ fn not_started(
         liveness: None,
         changed: Vec::new(),
         timing: Timing::default(),
+        steady_play: None,
         diagnosis: Diagnosis::default(),
     };
     RunOutcome { report, decisions: Vec::new(), timeline: None }

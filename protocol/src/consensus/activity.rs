@@ -75,7 +75,17 @@ impl Consensus {
 
     /// Whether this view's leader is absent, while a quorum is present.
     pub(super) fn leader_is_absent(&self) -> bool {
-        let leader = self.validators.leader(self.view);
+        self.is_absent(self.validators.leader(self.view))
+    }
+
+    /// Whether a validator has not voted since the start of its last failed view.
+    pub(super) fn is_down(&self, validator: ValidatorIndex) -> bool {
+        let Activity { heard, failed, .. } = self.activity[usize::from(validator.0)];
+        heard < failed
+    }
+
+    /// L1: whether another validator is absent, while a quorum is present.
+    pub(super) fn is_absent(&self, leader: ValidatorIndex) -> bool {
         let present = || self.activity.iter().filter(|it| it.is_present(self.view)).count();
         self.index() != Some(leader)
             && !self.activity[usize::from(leader.0)].is_present(self.view)
@@ -83,9 +93,12 @@ impl Consensus {
     }
 
     /// The previous view, if it failed although its leader voted in it or just before, and the
-    /// header of its proposal.
+    /// header of its proposal. A view that was skipped is no dispute.
     pub(crate) fn disputed_view(&self) -> Option<(View, Option<&Header>)> {
         let Some(Certificate::Nullification(failed, _)) = &self.entered_by else { return None };
+        if self.probation.last_skipped == Some(failed.view) {
+            return None;
+        }
         let voted = self.activity[usize::from(self.validators.leader(failed.view).0)].voted;
         let proposal = self.rounds.get(&failed.view).and_then(|it| self.header(&it.proposal?));
         (voted > self.base.view && voted.next() >= failed.view).then_some((failed.view, proposal))

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Consensus;
+use super::probation::SkipCause;
 use super::round::Kind;
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
 use crate::identity::{Epoch, PeerId};
@@ -30,6 +31,8 @@ pub enum ViewFailure {
     UnwantedBlock,
     /// This validator's own vote was not durable in time.
     SlowDisk,
+    /// The leader's earlier views have timed out, so this one was skipped without a timeout.
+    LeaderOnProbation,
 }
 
 /// A step in catching up with peers that are ahead.
@@ -139,6 +142,7 @@ impl Consensus {
         let missing_votes = match reason {
             // Only gatherers see all votes.
             _ if self.gathers() => Vec::new(),
+            ViewFailure::LeaderOnProbation => Vec::new(),
             ViewFailure::MissingVotes | ViewFailure::SlowDisk => self.lacking(&[Kind::Notarize]),
             ViewFailure::NoProposal
             | ViewFailure::LeaderAbsent
@@ -154,6 +158,8 @@ impl Consensus {
     fn view_failure(&self) -> ViewFailure {
         if let Some(refusal) = self.proposal_refusal() {
             refusal
+        } else if self.skip_cause().is_some_and(|cause| cause != SkipCause::Absent) {
+            ViewFailure::LeaderOnProbation
         } else if self.disk_wait(self.now) > self.pacemaker.timeout() / 2 {
             ViewFailure::SlowDisk
         } else if self.block_of_view().is_some() {

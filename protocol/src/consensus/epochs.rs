@@ -199,6 +199,7 @@ impl Consensus {
         self.checkpoint_wanted = before.checkpoint_wanted;
         self.sync = before.sync.renewed(self.now, claims_from);
         self.absences = before.absences.renewed(&self.validators);
+        self.probation.is_disabled = before.probation.is_disabled;
         self.diagnosis = before.diagnosis;
         self.diagnosis.demand_since = None;
         self.report(Finding::CatchUp(CatchUpStep::EpochEntered(closing.epoch)));

@@ -1,9 +1,10 @@
 //! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured view
 //! duration within bounds, doubles while views fail, and shrinks again as they succeed.
 
+use alloc::collections::VecDeque;
 use core::time::Duration;
 
-use super::Config;
+use super::{Config, ValidatorSet};
 use crate::time::Time;
 
 /// The timers of the current view.
@@ -17,6 +18,9 @@ pub(super) struct Pacemaker {
     typical: Duration,
     /// Failed views minus later successful ones.
     failures: u32,
+    /// Whether the timeout has doubled since the last successful view.
+    has_doubled: bool,
+    rotation: Rotation,
     /// When the short idle time last became applicable.
     brisk_from: Time,
     /// Successful views since the last failed one.
@@ -36,7 +40,35 @@ pub(super) struct Pacemaker {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
     Notarized,
+    /// Nullified long before the timeout, which therefore was not too short.
+    Skipped,
+    /// Nullified at about the timeout, so votes travel quickly.
+    TimedOut,
+    /// Nullified well after the timeout.
     Nullified,
+}
+
+/// The failed views among the last n.
+#[derive(Debug, Default)]
+struct Rotation {
+    validators: usize,
+    faults: usize,
+    /// For each view, oldest first, whether it failed.
+    views: VecDeque<bool>,
+}
+
+impl Rotation {
+    fn push(&mut self, has_failed: bool) {
+        self.views.push_back(has_failed);
+        if self.views.len() > self.validators {
+            self.views.pop_front();
+        }
+    }
+
+    /// Whether faulty leaders may have caused all of them.
+    fn has_few_failures(&self) -> bool {
+        self.views.iter().filter(|has_failed| **has_failed).count() <= self.faults
+    }
 }
 
 impl Pacemaker {
@@ -48,6 +80,8 @@ impl Pacemaker {
             busy_since: None,
             typical,
             failures: 0,
+            has_doubled: false,
+            rotation: Rotation { validators: 1, ..Rotation::default() },
             brisk_from: now,
             successes: 0,
             since_late: u32::MAX,
@@ -58,6 +92,25 @@ impl Pacemaker {
         };
         pacemaker.rearm(now);
         pacemaker
+    }
+
+    /// Sets the validators whose views it times.
+    pub(super) fn among(mut self, validators: &ValidatorSet) -> Self {
+        self.rotation.validators = validators.len();
+        self.rotation.faults = validators.faults();
+        self
+    }
+
+    /// How the view ends if its nullification arrives `now`.
+    pub(super) fn nullified_at(&self, now: Time, brisk: bool) -> Ending {
+        let start = self.starts_at(brisk);
+        if now < start + self.timeout() / 2 {
+            Ending::Skipped
+        } else if now < start + self.timeout() * 5 / 4 {
+            Ending::TimedOut
+        } else {
+            Ending::Nullified
+        }
     }
 
     /// Resets the timers when the node enters a new view.
@@ -74,8 +127,10 @@ impl Pacemaker {
             }
             self.since_late = 0;
         }
+        self.rotation.push(is_late || ending != Ending::Notarized);
         match ending {
             Ending::Notarized if !is_late => {
+                self.has_doubled = false;
                 self.failures = self.failures.saturating_sub(1);
                 self.successes = self.successes.saturating_add(1);
                 if let Some(since) = self.busy_since {
@@ -84,7 +139,11 @@ impl Pacemaker {
                     self.typical = (self.typical * 7 + self.latest) / 8;
                 }
             }
-            Ending::Notarized | Ending::Nullified => {
+            Ending::Skipped => {}
+            // Otherwise f faulty leaders in a row would cost 2^f timeouts.
+            Ending::TimedOut if self.has_doubled && self.rotation.has_few_failures() => {}
+            Ending::Notarized | Ending::TimedOut | Ending::Nullified => {
+                self.has_doubled = true;
                 // Liveness needs a timeout above the real delay, which a failed view does not
                 // reveal.
                 self.failures = (self.failures + 1).min(MAX_DOUBLINGS);
@@ -244,6 +303,32 @@ mod tests {
             pacemaker.enter(Time::ZERO, Ending::Nullified);
         }
         assert_eq!(pacemaker.timeout(), config.timeout_max);
+    }
+
+    /// The timeouts in seconds after views of ten validators that were nullified after these
+    /// percentages of their timeouts.
+    fn timeouts_after<const N: usize>(percentages: [u32; N]) -> [u64; N] {
+        let validators = super::super::cluster::validators(10);
+        let mut now = Time::ZERO;
+        let mut pacemaker = Pacemaker::new(Config::default(), now).among(&validators);
+        percentages.map(|percent| {
+            pacemaker.busy(now);
+            now = now + pacemaker.timeout() * percent / 100;
+            pacemaker.enter(now, pacemaker.nullified_at(now, false));
+            pacemaker.timeout().as_secs()
+        })
+    }
+
+    #[test]
+    fn a_skipped_view_does_not_double_the_timeout() {
+        assert_eq!(timeouts_after([0, 49, 0, 0, 50]), [1, 1, 1, 1, 2]);
+    }
+
+    #[test]
+    fn f_failures_in_a_row_double_the_timeout_once_unless_votes_are_slow() {
+        assert_eq!(timeouts_after([124; 5]), [2, 2, 2, 4, 8]);
+        assert_eq!(timeouts_after([125; 3]), [2, 4, 8]);
+        assert_eq!(timeouts_after([0, 0, 101, 101]), [1, 1, 2, 4], "skipped views count");
     }
 
     #[test]

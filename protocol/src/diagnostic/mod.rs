@@ -15,6 +15,7 @@ use crate::block::{BlockHash, ValidatorIndex, View};
 pub use crate::chain::policy::BlockFault;
 use crate::consensus::diagnosis::Finding;
 pub use crate::consensus::diagnosis::{CatchUpStep, ViewFailure};
+pub use crate::consensus::probation::{SkipCause, SkippedLeader};
 use crate::identity::Epoch;
 pub use waits::{DiceWait, DiceWaitCause, Stall, StallCause};
 
@@ -234,6 +235,7 @@ impl ViewFailure {
             Self::NoProposal => "no_proposal",
             Self::MissingVotes => "missing_votes",
             Self::LeaderAbsent => "leader_absent",
+            Self::LeaderOnProbation => "leader_on_probation",
             Self::LeaderGaveUp => "leader_gave_up",
             Self::InvalidBlock => "invalid_block",
             Self::UnwantedBlock => "unwanted_block",
@@ -248,10 +250,38 @@ impl fmt::Display for ViewFailure {
             Self::NoProposal => "the leader sent no block in time",
             Self::MissingVotes => "its block got too few votes in time",
             Self::LeaderAbsent => "the leader is absent",
+            Self::LeaderOnProbation => "the leader is skipped after earlier timeouts",
             Self::LeaderGaveUp => "the leader gave it up",
             Self::InvalidBlock => "its block is invalid",
             Self::UnwantedBlock => "its block is against this node's policy",
             Self::SlowDisk => "this node's disk did not sync its vote in time",
+        })
+    }
+}
+
+impl SkipCause {
+    /// Returns the cause's stable name, such as `timeouts`.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Absent => "absent",
+            Self::Timeouts => "timeouts",
+            Self::Equivocation => "equivocation",
+        }
+    }
+}
+
+impl fmt::Display for SkippedLeader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "validator {} does not lead", self.validator)?;
+        if let Some(remaining) = self.remaining {
+            write!(f, " for {} s", remaining.as_millis().div_ceil(1_000))?;
+        }
+        f.write_str(match self.cause {
+            SkipCause::Absent => " until it votes again",
+            SkipCause::Timeouts => ", because its views keep timing out",
+            SkipCause::Equivocation => {
+                ", because it signed conflicting votes and its view timed out"
+            }
         })
     }
 }

@@ -192,6 +192,10 @@ pub enum LaterFlaw {
     ComplaintNotSpread,
     /// A light node takes any peer's refusal of a transaction as the last word.
     RefusalBelieved,
+    /// A leader whose views keep timing out is waited for in each of its turns.
+    NoProbation,
+    /// A leader's probation never ends.
+    EndlessProbation,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

@@ -128,6 +128,12 @@ pub(crate) fn access(config: &RunConfig) -> Access {
     Access { allow, deny: Vec::new() }
 }
 
+/// Whether no leader is put on probation. Generic adversaries would get to try few forged blocks,
+/// and the listed rounds of twins would not take place.
+pub(crate) fn keeps_all_turns(config: &RunConfig) -> bool {
+    config.byzantine > 0 && never_bans(config) || config.twins.is_some()
+}
+
 pub(super) fn never_bans(config: &RunConfig) -> bool {
     let is_generic = |name: &String| named(name).is_some_and(|it| it.is_generic());
     let is_player_only = config.hostile_players > 0 && config.byzantine == 0;

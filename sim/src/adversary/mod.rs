@@ -21,6 +21,7 @@ mod forge;
 mod founding;
 mod games;
 mod kept_shares;
+mod leaders;
 mod mutants;
 mod near_misses;
 pub(crate) mod overload;
@@ -68,12 +69,14 @@ pub(crate) use bodies::end_in;
 use cheats::Actor;
 pub use custom::Attacker;
 pub use dealing::read;
-pub(crate) use draw::{access, draw};
+pub(crate) use draw::{access, draw, keeps_all_turns};
 pub(crate) use fields::mutate;
 pub(crate) use flooding::{PAYING_PUPPETS, puppet};
 use forge::Forger;
 use games::Flood;
 pub(crate) use games::LOW_ACCOUNT_LIMITS;
+use leaders::Turn;
+pub(crate) use leaders::{ADJACENT, AGAINST_PROBATION, FRAMING};
 use mutants::Samples;
 pub(crate) use near_misses::propose_near_miss;
 use player::KnownDice;
@@ -81,7 +84,7 @@ pub(crate) use player::play;
 pub use rules::{Act, Attack, Audience, Mutation, On, Rule};
 pub use scheme::Scheme;
 use stranding::Stranding;
-pub use strategies::{How, STRATEGIES, Strategy, named, playable};
+pub use strategies::{How, STRATEGIES, Strategy, all_strategies, named, playable};
 pub use twins::{Round, Scenario, bare_twins, scenarios};
 use urgency::Urgency;
 
@@ -225,6 +228,8 @@ pub struct Hostile {
     custom_timers: custom::Timers,
     /// The strategy behind the current action.
     following: &'static str,
+    /// The turn of the message that it is about to send.
+    turn: Turn,
     urgency: Urgency,
     /// Number of hostile actions, by strategy and kind.
     followed: BTreeMap<(&'static str, &'static str), u64>,
@@ -283,6 +288,7 @@ impl Hostile {
             .collect::<Result<Vec<_>, _>>()?;
         for node in &mut inner {
             node.ignore_policies();
+            node.disable_probation();
             node.set_dealer_removal(false);
         }
         if has_rule(On::Block) {
@@ -338,6 +344,7 @@ impl Hostile {
             subscription: None,
             damage: None,
             following: TWINS,
+            turn: Turn::default(),
             urgency: Urgency::of_rare_chances(if is_urgent { &strategies } else { &[] }),
             followed: BTreeMap::new(),
         })
@@ -538,6 +545,7 @@ impl Hostile {
         if self.scenario.is_some() {
             return self.say_as_twin(now, copy, outgoing, &packet, decisions);
         }
+        self.turn = Turn::of(&packet, &self.forger);
         let matching = |on: On| rules::is_about(on, &packet, outgoing.to);
         match self.chance(matching, decisions) {
             Some((rule, rng)) => self.act(now, rule.act, outgoing, &packet, rng),
@@ -567,25 +575,28 @@ impl Hostile {
         let rules = &self.rules;
         // Until it is a validator, other nodes would ignore the messages of most strategies.
         let is_validator = self.forger.member.is_some();
-        let matching =
-            |rule: &Rule| matching(rule.on) && (is_validator || matches!(rule.act, Act::Attack(_)));
-        if !rules.iter().any(|(_, rule)| matching(rule)) {
+        let matching = |strategy: &str, rule: &Rule| {
+            matching(rule.on)
+                && self.turn.suits(strategy, rule.on)
+                && (is_validator || matches!(rule.act, Act::Attack(_)))
+        };
+        if !rules.iter().any(|(strategy, rule)| matching(strategy, rule)) {
             return None;
         }
         let choice = decisions.choose(self.node, &mut self.rng, |rng| {
-            let taken = (1..).zip(rules).find(|(_, (_, rule))| {
-                matching(rule) && rng.below(1_000) < u64::from(rule.permille)
+            let taken = (1..).zip(rules).find(|(_, (strategy, rule))| {
+                matching(strategy, rule) && rng.below(1_000) < u64::from(rule.permille)
             });
             let taken = taken.or_else(|| {
                 let forced = (1..).zip(rules).filter(|(_, (strategy, rule))| {
-                    self.urgency.forces(strategy, rule.on) && matching(rule)
+                    self.urgency.forces(strategy, rule.on) && matching(strategy, rule)
                 });
                 forced.min_by_key(|_| rng.below(u64::MAX))
             });
             taken.map_or(0, |(number, _)| number | (rng.below(1 << 24) as u32) << 8)
         });
         let (strategy, rule) = *rules.get((choice as usize & 0xff).checked_sub(1)?)?;
-        if !matching(&rule) {
+        if !matching(strategy, &rule) {
             return None;
         }
         self.following = strategy;

@@ -1,6 +1,7 @@
 //! The strategies of hostile validators, by name. Most are rules that modify the messages of an
 //! honest node.
 
+use super::leaders::AGAINST_PROBATION;
 use super::rules::{self, Act, Audience, Mutation, On, Rule};
 
 /// A strategy.
@@ -29,7 +30,7 @@ pub enum How {
     Absent(&'static str),
 }
 
-const fn rule(on: On, permille: u16, act: Act) -> Rule {
+pub(super) const fn rule(on: On, permille: u16, act: Act) -> Rule {
     Rule { on, permille, act }
 }
 
@@ -37,7 +38,12 @@ const fn attack(on: On, permille: u16, attack: rules::Attack) -> Rule {
     rule(on, permille, Attack(attack))
 }
 
-const fn strategy(number: u8, name: &'static str, what: &'static str, how: How) -> Strategy {
+pub(super) const fn strategy(
+    number: u8,
+    name: &'static str,
+    what: &'static str,
+    how: How,
+) -> Strategy {
     Strategy { number, name, what, how }
 }
 
@@ -47,7 +53,7 @@ use rules::Attack::{
     Burst, DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate,
 };
 
-/// All strategies, by number.
+/// The strategies from which seeds draw, by number. [`all_strategies`] also has later ones.
 pub const STRATEGIES: [Strategy; 59] = [
     strategy(1, "equivocate", "proposes two valid blocks in one view, and votes for both", Twins),
     strategy(
@@ -482,9 +488,14 @@ pub const STRATEGIES: [Strategy; 59] = [
     ),
 ];
 
+/// Returns all strategies, by number.
+pub fn all_strategies() -> impl Iterator<Item = &'static Strategy> {
+    STRATEGIES.iter().chain(AGAINST_PROBATION)
+}
+
 /// Returns the strategy with this name.
 pub fn named(name: &str) -> Option<&'static Strategy> {
-    STRATEGIES.iter().find(|strategy| strategy.name == name)
+    all_strategies().find(|strategy| strategy.name == name)
 }
 
 impl Strategy {
@@ -510,7 +521,7 @@ impl Strategy {
     }
 }
 
-/// Returns the strategies that a hostile validator can follow.
+/// Returns those of [`STRATEGIES`] that a hostile validator can follow.
 pub fn playable() -> impl Iterator<Item = &'static Strategy> {
     STRATEGIES.iter().filter(|strategy| matches!(strategy.how, Rules(_) | Twins))
 }
@@ -524,7 +535,8 @@ mod tests {
 
     #[test]
     fn each_strategy_runs_without_violations_among_four_nodes() {
-        for strategy in bitcraps_protocol::testing::sampling::sample(playable(), 3) {
+        let strategies = playable().chain(AGAINST_PROBATION);
+        for strategy in bitcraps_protocol::testing::sampling::sample(strategies, 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
             let mut config =
@@ -548,12 +560,12 @@ mod tests {
 
     #[test]
     fn all_strategies_are_listed_in_order() {
-        let mut numbers: Vec<u8> = STRATEGIES.iter().map(|strategy| strategy.number).collect();
+        let mut numbers: Vec<u8> = all_strategies().map(|strategy| strategy.number).collect();
         assert!(numbers.is_sorted());
         numbers.dedup();
-        assert_eq!(numbers, (1..=42).collect::<Vec<u8>>());
-        let names: BTreeSet<_> = STRATEGIES.iter().map(|strategy| strategy.name).collect();
-        assert_eq!(names.len(), STRATEGIES.len());
+        assert_eq!(numbers, (1..=43).collect::<Vec<u8>>());
+        let names: BTreeSet<_> = all_strategies().map(|strategy| strategy.name).collect();
+        assert_eq!(names.len(), all_strategies().count());
         assert!(STRATEGIES.iter().all(|strategy| named(strategy.name).is_some()));
         assert!(!STRATEGIES.iter().any(|it| matches!(it.how, Absent(_))), "each can be tried");
     }

@@ -1,7 +1,8 @@
 //! Checks that the view of a sound leader is not given up before its timeout. Otherwise a hostile
-//! validator could cancel any view, while the network still looks live.
+//! validator could cancel any view, while the network still looks live. The exception is a
+//! leader whose views have timed out twice, which may be on probation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
@@ -14,6 +15,9 @@ use super::{Check, Checks, Verdict};
 /// Number of recent views that are remembered.
 const VIEWS: usize = 64;
 
+/// A view that lasts this long was not skipped, unless links are slow.
+const WAIT: Duration = Duration::from_millis(200);
+
 /// The start of recent views.
 #[derive(Debug, Default)]
 pub(super) struct Timeouts {
@@ -21,12 +25,21 @@ pub(super) struct Timeouts {
     shortest: Duration,
     /// When the first sound node entered each view; `None` once a sound validator has given it up.
     entered: BTreeMap<View, Option<Time>>,
+    /// The first two views of each sound leader that were given up, including exempt ones.
+    timed_out: BTreeMap<usize, BTreeSet<View>>,
+    /// The number of views of any leader that were given up only after a wait.
+    waits: u64,
 }
 
 impl Checks {
     /// Sets how long validators must wait for a sound leader. Zero turns the check off.
     pub(crate) const fn require_timeouts(&mut self, shortest: Duration) {
         self.timeouts.shortest = shortest;
+    }
+
+    /// Returns the number of views in which sound validators have waited in vain.
+    pub(crate) const fn timed_out_views(&self) -> u64 {
+        self.timeouts.waits
     }
 
     /// Records that a sound node has entered a view.
@@ -50,8 +63,8 @@ impl Checks {
     /// Checks a sound validator's vote to nullify a view.
     pub(crate) fn gave_up(&mut self, now: Time, node: usize, view: View) {
         let leader = self.leader(node, view);
-        let is_excused = leader.is_none_or(|it| self.faulty.contains(&it));
-        let verdict = self.timeouts.nullified(now, view, is_excused);
+        let sound_leader = leader.filter(|it| !self.faulty.contains(it));
+        let verdict = self.timeouts.nullified(now, view, sound_leader);
         self.judge(now, node, verdict);
     }
 }
@@ -67,17 +80,24 @@ impl Timeouts {
         }
     }
 
-    /// Checks a sound validator's vote to nullify a view. `is_excused` if the leader is faulty.
-    fn nullified(&mut self, now: Time, view: View, is_excused: bool) -> Verdict {
+    /// Checks a sound validator's vote to nullify a view.
+    fn nullified(&mut self, now: Time, view: View, sound_leader: Option<usize>) -> Verdict {
         let entered = self.entered.get_mut(&view).and_then(Option::take);
+        self.waits += u64::from(entered.is_some_and(|at| now.since(at) >= WAIT));
+        let Some(leader) = sound_leader else { return Ok(()) };
+        let timed_out = self.timed_out.entry(leader).or_default();
         match entered.map(|at| now.since(at)) {
-            Some(waited) if !is_excused && waited < self.shortest => {
+            _ if timed_out.len() == 2 => Ok(()),
+            Some(waited) if waited < self.shortest => {
                 let waited = waited.as_millis();
                 let message =
                     format!("it gives up view {view} of a sound leader after {waited} ms");
                 Err((Check::VoteDiscipline, message))
             }
-            Some(_) | None => Ok(()),
+            Some(_) | None => {
+                timed_out.insert(view);
+                Ok(())
+            }
         }
     }
 }
@@ -89,12 +109,14 @@ mod tests {
     #[test]
     fn only_the_first_nullify_vote_has_to_wait_for_the_timeout() {
         let mut timeouts = Timeouts { shortest: Duration::from_millis(200), ..Timeouts::default() };
-        (1..=3).for_each(|view| timeouts.entered(Time::ZERO, View(view)));
-        let mut passes = |ms: u64, view, is_excused| {
-            timeouts.nullified(Time::from_micros(ms * 1_000), View(view), is_excused).is_ok()
+        (1..=7).for_each(|view| timeouts.entered(Time::ZERO, View(view)));
+        let mut passes = |ms: u64, view, leader| {
+            timeouts.nullified(Time::from_micros(ms * 1_000), View(view), leader).is_ok()
         };
-        assert!(!passes(199, 1, false));
-        assert!(passes(200, 2, false));
-        assert!(passes(1, 3, true) && passes(2, 3, false));
+        assert!(!passes(199, 1, Some(0)));
+        assert!(passes(200, 2, Some(0)));
+        assert!(passes(1, 3, None) && passes(2, 3, Some(1)));
+        assert!(!passes(1, 4, Some(0)), "one timeout is no reason to skip it");
+        assert!(passes(200, 5, Some(0)) && passes(1, 6, Some(0)) && !passes(1, 7, Some(1)));
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
-use bitcraps_sim::adversary::{self, How, Round, STRATEGIES};
+use bitcraps_sim::adversary::{self, How, Round};
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::failure::FailedRun;
@@ -108,7 +108,7 @@ fn scenarios(nodes: u16, rounds: u32, most: usize) -> anyhow::Result<Vec<Vec<Rou
 
 /// Lists all strategies.
 pub(super) fn strategies() -> anyhow::Result<u8> {
-    for strategy in &STRATEGIES {
+    for strategy in adversary::all_strategies() {
         let how = match strategy.how {
             How::Rules(_) => String::new(),
             How::Twins => " (two nodes with one key)".to_owned(),

@@ -44,7 +44,7 @@ conversions! {
     Report, RunReport, config;
     digest, violation, events, simulated_us, real_us, traffic, views, gossip, tally,
     counters, followed, liveness, changed, timing;
-    version: None, ineffective_faults: Vec::new(), diagnosis: Default::default()
+    version: None, steady_play: None, ineffective_faults: Vec::new(), diagnosis: Default::default()
 }
 
 #[doc(hidden)]

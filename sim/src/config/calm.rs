@@ -6,8 +6,13 @@ use bitcraps_protocol::chain::rules;
 use super::{DiceKeySource, LinkConfig, RunConfig, Script, root};
 use crate::latency::Latency;
 
-const SCRIPTS: [Script; 4] =
-    [Script::Waits, Script::Outage, Script::AbsentValidator, Script::KeptShares];
+const SCRIPTS: [Script; 5] = [
+    Script::Waits,
+    Script::Outage,
+    Script::AbsentValidator,
+    Script::KeptShares,
+    Script::FailingLeaders,
+];
 
 /// The slowest link plus the slowest disk with which no view of a calm run times out.
 const MAX_HOP_US: u64 = 60_000;
@@ -39,6 +44,11 @@ impl RunConfig {
             self.tolerated()
         );
         ensure!(
+            script != Script::FailingLeaders || self.byzantine == self.tolerated(),
+            "the script {script} needs --byzantine {}, which is its default",
+            self.tolerated()
+        );
+        ensure!(
             self.hop_us() <= MAX_HOP_US,
             "the script {script} needs a link and a disk that together take at most {} ms",
             MAX_HOP_US / 1_000
@@ -51,8 +61,8 @@ impl RunConfig {
         Ok(())
     }
 
-    /// Returns the calm run that follows this drawn one: always for a sole validator, and for a
-    /// third of the others.
+    /// Returns the calm run that follows this drawn one: always for a sole validator, and for
+    /// almost half of the others.
     #[doc(hidden)]
     pub fn calm_run(&self) -> Option<Self> {
         let rng = &mut root(self.seed).fork("drawn calm run");
@@ -62,6 +72,7 @@ impl RunConfig {
             2 | 3 => (Script::Outage, nodes),
             4 => (Script::AbsentValidator, nodes),
             5 | 6 => (Script::KeptShares, MAX_VALIDATORS),
+            7 | 8 => (Script::FailingLeaders, nodes),
             _ => return None,
         };
         let mut config =
@@ -69,6 +80,10 @@ impl RunConfig {
         (config.players, config.light) = if script == Script::Waits { (4, 3) } else { (0, 0) };
         config.snapshot_blocks = [0, 24][rng.below(2) as usize];
         config.link.clear = true;
+        if script == Script::FailingLeaders {
+            config.faulty_ms = 4_000 + rng.below(12_000);
+            config.stabilises_ms = config.faulty_ms;
+        }
         // Only fast links and disks expose the timers of a few milliseconds.
         if rng.below(2) == 0 || config.hop_us() > MAX_HOP_US {
             config.link.latency = Latency::Constant { micros: 200 + rng.below(800) };
@@ -85,11 +100,12 @@ impl RunConfig {
     pub(crate) fn calmed(&self, script: Script) -> Self {
         let base = Self::default();
         let keeps_shares = script == Script::KeptShares;
+        let is_hostile = keeps_shares || script == Script::FailingLeaders;
         let latency = self.link.latency.clone();
         Self {
             seed: self.seed,
             nodes: self.nodes,
-            byzantine: if keeps_shares { self.tolerated() } else { 0 },
+            byzantine: if is_hostile { self.tolerated() } else { 0 },
             gathers_from: keeps_shares.then_some(1),
             players: self.players,
             light: self.light,

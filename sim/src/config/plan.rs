@@ -29,6 +29,11 @@ impl Roles {
     pub fn draw(config: &RunConfig, rng: &Rng) -> Self {
         let mut order: Vec<usize> = (0..usize::from(config.nodes)).collect();
         shuffle(&mut order, &mut rng.fork("roles"));
+        Self::in_order(config, order, rng)
+    }
+
+    /// Assigns the roles to the first validators of `order`.
+    pub(crate) fn in_order(config: &RunConfig, order: Vec<usize>, rng: &Rng) -> Self {
         let mut strangers = rng.fork("hostile players");
         let players = usize::from(config.nodes)..config.full_node_count();
         let is_hostile = config.changes > 0 && config.byzantine > 0;

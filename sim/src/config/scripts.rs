@@ -43,6 +43,8 @@ pub enum Script {
     NearMisses,
     /// Instead of faults and a workload, measures the dice while hostile aggregators keep coin shares
     KeptShares,
+    /// Likewise, measures the rolls while leaders fail on purpose, and the time until they lead again
+    FailingLeaders,
     /// Hostile founders propose older first rules, and vote for no newer ones
     OlderRules,
     /// Hostile founders announce another release to each peer

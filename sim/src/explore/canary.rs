@@ -87,6 +87,7 @@ const CRASHES: Setting = Setting { crashes: 12, ..ROUGH };
 const CHANGES: Setting = Setting { changes: 3, ..CALM };
 /// Validators lose their journals while views fail, around the ends of epochs.
 const LOSSES: Setting = Setting { nodes: 7, changes: 3, wipes: 2, ..ROUGH };
+const LEADERS: Setting = Setting { script: Some(Script::FailingLeaders), ..CALM };
 const COMPONENTS: Setting = Setting { in_components: true, ..CALM };
 
 const fn canary(flaw: Flaw, name: &'static str, within: u64, setting: Setting) -> Canary {
@@ -246,6 +247,8 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
         LaterFlaw::RefusalBelieved,
         later("refusal-believed", Setting { light: 4, strategies: &["forged-answers"], ..CALM }),
     ),
+    (LaterFlaw::NoProbation, later("no-probation", LEADERS)),
+    (LaterFlaw::EndlessProbation, later("endless-probation", LEADERS)),
 ];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.

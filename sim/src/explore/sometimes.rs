@@ -193,6 +193,8 @@ const MORE_STATES: &[&str] = &[
     "wait for an unconfirmed key",
     "wait for a change without a validator",
     "wait for shares that an aggregator kept",
+    "wait for a roll among failing leaders",
+    "wait for a leader's return",
 ];
 
 fn states() -> impl Iterator<Item = &'static str> {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
@@ -16,6 +17,21 @@ pub struct Timing {
     pub to_final: Percentiles,
     /// From the submission of a roll until its node shows the dice.
     pub to_dice: Percentiles,
+}
+
+/// Play after the start-up: from the first roll that is settled after two rotations of the leaders,
+/// to the last of the requested rolls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SteadyPlay {
+    /// Its length, in microseconds.
+    pub length_us: u64,
+    /// The number of rolls after that first one.
+    pub rolls: u64,
+    /// The latencies of the commands that began and ended meanwhile.
+    pub timing: Timing,
+    /// The longest time between two final blocks, in microseconds.
+    pub longest_pause_us: u64,
 }
 
 /// The distribution of a latency. All are 0 if there was no sample.
@@ -45,6 +61,12 @@ pub struct Sample {
 pub struct Stopwatch {
     commands: BTreeMap<(usize, CommandId), Time>,
     rolls: BTreeMap<(usize, TableId, Round), Time>,
+    /// The newest final block.
+    newest: (Height, View),
+    /// When each block first became final, in microseconds.
+    blocks: Vec<u64>,
+    /// When each roll was first settled, with the view of the newest block.
+    settled: BTreeMap<(TableId, Round), (u64, View)>,
     /// The samples of [`Timing::to_final`], in the order of time.
     pub to_final: Vec<Sample>,
     /// The samples of [`Timing::to_dice`], in the order of time.
@@ -67,6 +89,14 @@ impl Stopwatch {
             at: now.as_micros(),
             latency_us: (now - start).as_micros() as u64,
         };
+        if let Notice::Finalized { height, view, .. } = notice
+            && *height > self.newest.0
+        {
+            self.newest = (*height, *view);
+            self.blocks.push(now.as_micros());
+        } else if let Notice::Settled { table, round, .. } = notice {
+            self.settled.entry((*table, *round)).or_insert((now.as_micros(), self.newest.1));
+        }
         if let Notice::Done { id, .. } = notice {
             self.to_final.extend(self.commands.remove(&(node, *id)).map(since));
         } else if let Notice::Failed { id, .. } = notice {
@@ -76,6 +106,26 @@ impl Stopwatch {
         {
             self.to_dice.extend(self.rolls.remove(&(node, *table, *round)).map(since));
         }
+    }
+
+    /// Measures the steady part of the first `rolls` rolls, if there is one.
+    pub(crate) fn steady_play(&self, validators: u16, rolls: usize) -> Option<SteadyPlay> {
+        let mut settled: Vec<_> = self.settled.values().copied().collect();
+        settled.sort_unstable();
+        settled.truncate(rolls);
+        settled.retain(|(_, view)| view.0 > 2 * u64::from(validators));
+        let [(start, _), .., (end, _)] = settled[..] else { return None };
+        let within = |samples: &[Sample]| {
+            let is_within = |it: &Sample| it.at >= start + it.latency_us && it.at <= end;
+            Percentiles::of(&samples.iter().copied().filter(is_within).collect::<Vec<_>>())
+        };
+        let pauses = self.blocks.windows(2).filter(|it| it[0] >= start && it[1] <= end);
+        Some(SteadyPlay {
+            length_us: end - start,
+            rolls: settled.len() as u64 - 1,
+            timing: Timing { to_final: within(&self.to_final), to_dice: within(&self.to_dice) },
+            longest_pause_us: pauses.map(|it| it[1].saturating_sub(it[0])).max()?,
+        })
     }
 
     /// Returns the distributions of the samples so far.
@@ -108,6 +158,22 @@ impl Percentiles {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn steady_play_omits_two_rotations_and_the_recovery() {
+        let blocks = vec![10, 100, 130, 140, 900];
+        let roll = |(nth, at): (u8, &u64)| {
+            ((TableId(1), Round(nth.into())), (*at, View(8 + u64::from(nth))))
+        };
+        let settled = (0..).zip(&blocks).map(roll).collect();
+        let to_final =
+            [(130, 31), (140, 7), (900, 9)].map(|(at, latency_us)| Sample { at, latency_us });
+        let watch =
+            Stopwatch { blocks, settled, to_final: to_final.into(), ..Stopwatch::default() };
+        let timing = Timing { to_final: Percentiles::of(&to_final[1..2]), ..Timing::default() };
+        let expected = SteadyPlay { length_us: 40, rolls: 2, timing, longest_pause_us: 30 };
+        assert_eq!([4, 2].map(|rolls| watch.steady_play(4, rolls)), [Some(expected), None]);
+    }
 
     #[test]
     fn percentiles_use_the_nearest_rank() {

@@ -3,18 +3,22 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::block::View;
+use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
+use bitcraps_protocol::consensus::ValidatorSet;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
+use bitcraps_protocol::identity::{Address, Context, Epoch, Keypair, ProofOfWork};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaw;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 use bitcraps_protocol::wire::limits::GENESIS_ALLOCATIONS;
 
+use crate::adversary::ADJACENT;
 use crate::canary;
 use crate::clock::START_UNIX_MS;
-use crate::config::{DiceKeySource, RunConfig};
+use crate::config::{DiceKeySource, RunConfig, Script};
+use crate::plan::Roles;
 use crate::workload::NEWCOMER_CHIPS;
 
 /// Leading zero bits of the proofs of work. The lowest number suffices, since they are not tested
@@ -68,6 +72,22 @@ pub(super) fn found(config: &RunConfig, rng: &Rng) -> Rc<Founded> {
             founded
         }
     })
+}
+
+/// Assigns the roles of a run. Adjacent hostile validators lead the last views of each rotation, in
+/// the epoch in which play begins.
+pub(crate) fn roles(config: &RunConfig, rng: &Rng) -> Roles {
+    if !config.strategies.iter().any(|it| it == ADJACENT)
+        && !config.has_script(Script::FailingLeaders)
+    {
+        return Roles::draw(config, rng);
+    }
+    let (genesis, identities) = &*found(config, rng);
+    let members = identities.iter().take(config.nodes.into()).map(|(key, _)| key.peer());
+    let epoch = Epoch((config.final_rules() > rules::FIRST).into());
+    let set = ValidatorSet::new(members.collect(), &Context { network: genesis.network(), epoch });
+    let order = (1..=u64::from(config.nodes)).rev().map(|view| set.leader(View(view)).0.into());
+    Roles::in_order(config, order.collect(), rng)
 }
 
 fn found_anew(config: &RunConfig, too_low: bool, rng: &Rng) -> Founded {

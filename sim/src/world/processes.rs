@@ -99,6 +99,9 @@ impl World {
             if self.run_config.has_script(Script::KeptShares) {
                 hostile.keep_shares();
             }
+            if self.run_config.has_script(Script::FailingLeaders) {
+                hostile.await_strategy();
+            }
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
@@ -108,6 +111,9 @@ impl World {
                 node.begin_with_rules(self.owners.first_rules);
             }
             node.enable_diagnostics();
+            if crate::adversary::keeps_all_turns(&self.run_config) {
+                node.disable_probation();
+            }
             node.set_dealer_removal(!self.run_config.has_script(Script::ManualRemoval));
             if self.run_config.offloading && self.jobs.draw_use() {
                 node.enable_offloading();

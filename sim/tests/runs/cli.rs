@@ -313,6 +313,7 @@ fn every_example_scenario_plays_and_has_its_scripted_faults() {
         ("absent-validator", json!({"wait for a change without a validator": 1})),
         ("slow-founders", json!({"first block in time": 1})),
         ("hostile-founder", json!({"first block in time": 1})),
+        ("failing-leaders", json!({"wait for a leader's return": 1})),
         ("kept-shares", json!({"wait for shares that an aggregator kept": 3})),
     ];
     let (shell, directory) =

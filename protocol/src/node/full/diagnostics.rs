@@ -13,8 +13,8 @@ use crate::beacon::generation::{Generation, Stage};
 use crate::block::{Header, ValidatorIndex, View};
 use crate::chain::{BlockError, State};
 use crate::diagnostic::{
-    BlockFault, Diagnostic, DiceWait, DiceWaitCause, KeyStep, Stall, StallCause, Validators,
-    ViewFailure,
+    BlockFault, Diagnostic, DiceWait, DiceWaitCause, KeyStep, SkippedLeader, Stall, StallCause,
+    Validators, ViewFailure,
 };
 use crate::time::Time;
 
@@ -175,6 +175,11 @@ impl Node {
         let stage_ms = key.stage.ends_at().and_then(|end| end.0.checked_sub(clock.0));
         let stage_remaining = stage_ms.map(Duration::from_millis);
         Some(DiceWait { cause, validators, remaining, stage_remaining })
+    }
+
+    /// Returns the validators whose turns as leader this node skips, by index.
+    pub fn skipped_leaders(&self) -> Vec<SkippedLeader> {
+        self.consensus.skipped_leaders()
     }
 
     /// Reports a block that is invalid, or that this validator does not vote for.

@@ -9,7 +9,7 @@ use super::*;
 use crate::block::{Header, ValidatorIndex, View};
 use crate::chain::BlockError;
 use crate::consensus::{Block, Message};
-use crate::diagnostic::{BlockFault, CatchUpStep, Diagnostic, StallCause};
+use crate::diagnostic::{BlockFault, CatchUpStep, Diagnostic, SkippedLeader, StallCause};
 use crate::identity::Epoch;
 use crate::node::common::packet::{Agreement, Packet};
 
@@ -61,6 +61,38 @@ fn a_silent_leader_times_out_once_and_is_then_skipped() {
         );
         assert_eq!(seen[0].to_string(), expected);
     }
+}
+
+#[test]
+fn a_slow_validator_is_skipped_and_leads_again_within_a_minute() {
+    let mut net = diagnosed(4, 0);
+    let usual = net.hosts[3].sync_time;
+    // If its other votes were late too, it would count as absent.
+    let play = |net: &mut Network, as_leader: Duration| {
+        net.hosts[3].sync_time = if leader(net) == 3 { as_leader } else { usual };
+        net.pay(0, 1, 1);
+        net.run_for(2 * SECOND);
+    };
+    let end = net.now + crate::testing::sampling::choose(1, 10) * MINUTE;
+    let is_long = |it: &SkippedLeader| it.remaining > Some(10 * SECOND);
+    while net.now < end || !net.node(0).skipped_leaders().iter().any(is_long) {
+        assert!(net.now < end + MINUTE, "it is not on probation");
+        play(&mut net, SECOND);
+    }
+    let [skipped] = net.node(0).skipped_leaders()[..] else { panic!("others are skipped") };
+    let seconds = skipped.remaining.unwrap().as_millis().div_ceil(1_000);
+    let expected =
+        format!("validator 3 does not lead for {seconds} s, because its views keep timing out");
+    assert_eq!(skipped.to_string(), expected);
+    assert!(reasons(&drain(&mut net, 0)).contains(&"leader_on_probation"));
+
+    let end = net.now + MINUTE;
+    while net.node(0).consensus.validators().leader(net.node(0).header().view) != ValidatorIndex(3)
+    {
+        assert!(net.now < end, "it does not lead");
+        play(&mut net, usual);
+    }
+    assert!(net.running().all(|node| node.skipped_leaders().is_empty()));
 }
 
 /// Four validators, whose leader sends a spoiled block and falls silent. Returns the block's header,

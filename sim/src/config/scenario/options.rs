@@ -411,12 +411,15 @@ impl NetworkOptions {
     /// Chooses the strategies, and gives those that were named what they need.
     fn set_strategies(&self, config: &mut RunConfig) {
         if self.strategies.is_empty() {
-            if config.has_script(Script::KeptShares) {
+            let keeps_shares = config.has_script(Script::KeptShares);
+            if keeps_shares || config.has_script(Script::FailingLeaders) {
                 // The script is the attack.
                 if self.byzantine.is_none() {
                     config.byzantine = config.tolerated();
                 }
-                config.gathers_from = self.gathers_from.or(Some(1));
+                if keeps_shares {
+                    config.gathers_from = self.gathers_from.or(Some(1));
+                }
             } else if config.strategies.is_empty() && !self.base_sets("/strategies") {
                 config.draw_strategies();
             }
@@ -614,6 +617,7 @@ pub(super) mod tests {
                 expected.byzantine = 1;
                 expected.gathers_from = Some(1);
             }
+            expected.byzantine += u16::from(*script == Script::FailingLeaders);
             assert_eq!(scripted, expected);
             assert_eq!(config(&format!("--flaw {script}")), scripted);
             assert_eq!(serde_json::to_value(script).unwrap(), script.to_string());

@@ -77,6 +77,8 @@ pub(super) struct Model {
     last_stored: LastVotes,
     /// The last view of each leader that it has left by a nullification.
     last_failed: BTreeMap<ValidatorIndex, View>,
+    /// The number of views of each leader that it has seen time out.
+    timeouts: BTreeMap<ValidatorIndex, u32>,
     guilty: BTreeSet<ValidatorIndex>,
     accused: BTreeSet<ValidatorIndex>,
     /// Own votes, with their positions in the journal.
@@ -132,7 +134,7 @@ impl Model {
             view,
             highest,
             root,
-            timers: Timers::new(it.now),
+            timers: Timers::new(it.now, it.peers.keys.len()),
             defects: BTreeMap::new(),
             finalized: root,
             notarized: [highest].into(),
@@ -142,6 +144,7 @@ impl Model {
             last_received: BTreeMap::new(),
             last_stored: BTreeMap::new(),
             last_failed: BTreeMap::new(),
+            timeouts: BTreeMap::new(),
             guilty: BTreeSet::new(),
             accused: BTreeSet::new(),
             cast: votes,
@@ -304,6 +307,9 @@ impl Model {
     }
 
     fn end_view(&mut self, it: &Harness, view: View, has_succeeded: bool) {
+        if view == self.view && !has_succeeded && self.timers.is_half_over(it.now) {
+            *self.timeouts.entry(it.peers.leader(view)).or_default() += 1;
+        }
         if view >= self.view {
             (self.view, self.active) = (view.next(), it.now);
             self.timers.end_view(it.now, has_succeeded);
@@ -373,6 +379,7 @@ impl Model {
                     || self.defect().is_some()
                     || self.has_leader_given_up(it)
                     || self.have_others_given_up(it)
+                    || self.may_be_on_probation(it)
                     || self.is_leader_absent(it, &self.last_stored, &self.last_received);
                 require(has_reason, "the view has not timed out, and its leader is not at fault")
             }
@@ -542,6 +549,16 @@ impl Model {
     fn have_others_given_up(&self, it: &Harness) -> bool {
         let faults = (it.peers.keys.len() - 1) / 3;
         faults > 0 && self.votes_of(self.view, Kind::Nullify).count() > faults
+    }
+
+    /// L2, L4 and L5, without the length of a probation, which calm runs check.
+    fn may_be_on_probation(&self, it: &Harness) -> bool {
+        let leader = it.peers.leader(self.view);
+        let needed = if self.accused.contains(&leader) { 1 } else { 2 };
+        let validators = it.peers.keys.len() as u64;
+        self.timeouts.get(&leader) >= Some(&needed)
+            && validators >= 4
+            && self.view.0 <= self.root.view.0 + validators
     }
 
     /// Whether the leader is silent while a quorum is active, each by its record of the last

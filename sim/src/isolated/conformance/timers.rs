@@ -23,12 +23,26 @@ pub(super) struct Timers {
     doublings: u32,
     /// One bit for each of the last eight views, set if it was notarized after its timeout.
     late: u8,
+    validators: usize,
+    /// For each view, whether it has failed.
+    failed: Vec<bool>,
+    has_doubled: bool,
 }
 
 impl Timers {
-    pub(super) fn new(now: Time) -> Self {
+    pub(super) fn new(now: Time, validators: usize) -> Self {
         let (demand, smoothed) = (Demand::default(), FIRST_TIMEOUT / 4);
-        Self { demand, entered: now, started: None, smoothed, doublings: 0, late: 0 }
+        Self {
+            demand,
+            entered: now,
+            started: None,
+            smoothed,
+            doublings: 0,
+            late: 0,
+            validators,
+            failed: Vec::new(),
+            has_doubled: false,
+        }
     }
 
     /// Starts the view timer, unless it is running.
@@ -36,7 +50,14 @@ impl Timers {
         self.started.get_or_insert(now);
     }
 
+    /// Whether a view that is nullified `now` counts as timed out.
+    pub(super) fn is_half_over(&self, now: Time) -> bool {
+        now + self.timeout() / 2 >= self.view_end()
+    }
+
     pub(super) fn end_view(&mut self, now: Time, is_notarized: bool) {
+        let is_skipped = !is_notarized && !self.is_half_over(now);
+        let is_prompt = !is_notarized && now < self.view_end() + self.timeout() / 4;
         // Karn's algorithm.
         let is_late = self.started.is_some_and(|started| now.since(started) > self.timeout());
         if is_notarized && is_late && self.late != 0 {
@@ -49,6 +70,12 @@ impl Timers {
             self.smoothed = (self.smoothed * 7 + now.since(started)) / 8;
         }
         self.entered = now;
+        self.failed.push(!has_succeeded);
+        let failures = self.failed.iter().rev().take(self.validators).filter(|it| **it).count();
+        if is_skipped || is_prompt && self.has_doubled && 3 * failures < self.validators {
+            return;
+        }
+        self.has_doubled = !has_succeeded;
         self.doublings = match has_succeeded {
             true => self.doublings.saturating_sub(1),
             false => MOST_DOUBLINGS.min(self.doublings + 1),

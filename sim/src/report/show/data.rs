@@ -11,7 +11,6 @@ use super::header::Header;
 use crate::checks::Violation;
 use crate::config::{RunConfig, root};
 use crate::decision::TimedFault;
-use crate::plan::Roles;
 use crate::recorder::{Column, Delays, Delivery, Kind, Series, Timeline, VoteKind, is_window};
 use crate::run::RunReport;
 
@@ -130,7 +129,7 @@ impl<'a> Data<'a> {
 }
 
 fn nodes(config: &RunConfig) -> Vec<Node> {
-    let roles = Roles::draw(config, &root(config.seed));
+    let roles = crate::world::roles(config, &root(config.seed));
     let full = config.players.saturating_sub(config.light);
     let groups = [
         ("validator", config.nodes),

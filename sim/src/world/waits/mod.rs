@@ -7,6 +7,7 @@
 mod aggregation;
 mod bound;
 mod changes;
+mod leaders;
 mod outages;
 mod play;
 
@@ -56,6 +57,8 @@ pub(crate) fn run(world: &mut World) -> Option<Outcome> {
         calm.absent_validator()
     } else if script == Script::KeptShares {
         calm.kept_shares()
+    } else if script == Script::FailingLeaders {
+        calm.failing_leaders()
     } else {
         calm.evening()
     })

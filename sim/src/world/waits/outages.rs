@@ -23,7 +23,7 @@ const OUTAGE: Duration = Duration::from_secs(120);
 const NONCE_GAP_BLOCKS: u32 = 4;
 
 /// Enough rounds for the view timeout to adapt to the network, and for every validator to lead.
-const ADAPTING_ROUNDS: u64 = 8;
+pub(super) const ADAPTING_ROUNDS: u64 = 8;
 
 impl Calm<'_> {
     /// A player bets while it is cut off, together with half of the validators.
@@ -171,7 +171,7 @@ impl Calm<'_> {
 
     /// The bounds of the first roll after an outage, and of each later one.
     fn outage_bounds(&self) -> (Bound, Bound) {
-        // Each failed view doubles the timeout: that of the outage, and one of each absent leader.
+        // Each failed view may double the timeout: that of the outage, and one of each absent leader.
         let later = self.round_bound(HOST).timeouts((4 << self.down()) - 4);
         let first = later.clone().messages(HANDSHAKE + 4).and(OFFER).and(GOSSIP_REPAIR);
         (first, later)

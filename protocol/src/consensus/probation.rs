@@ -1,0 +1,234 @@
+//! Leaders whose views keep timing out lose their turn for a while (`docs/consensus.md`, L2 to L5).
+//!
+//! This is local policy. It only makes a validator nullify a view early, which S2 always allows.
+//! Its clock is the time of the tip, so that validators end a probation in the same view.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::{Consensus, ValidatorSet};
+use crate::block::{ValidatorIndex, View};
+use crate::hooks::LaterFlaw;
+use crate::time::BlockTime;
+
+/// The first probation, for each validator that may be faulty: their timeouts add up.
+const FIRST_MS: u64 = 2_000;
+
+/// The factor by which each further timeout prolongs the probation.
+const GROWTH: u64 = 4;
+
+/// The interval between a leader's reviews, at which any probation ends.
+const REVIEW_MS: u64 = 30_000;
+
+/// The time without a timeout after which the earlier ones are forgotten.
+const MEMORY_MS: u64 = 2 * REVIEW_MS;
+
+/// A validator whose views this node nullifies without waiting for a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SkippedLeader {
+    /// The validator.
+    pub validator: ValidatorIndex,
+    /// Why it is skipped.
+    pub cause: SkipCause,
+    /// The block time until its probation ends. `None` while it is absent.
+    pub remaining: Option<Duration>,
+}
+
+/// Why a leader is skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SkipCause {
+    /// It does not vote.
+    Absent,
+    /// Its views keep timing out.
+    Timeouts,
+    /// It has signed conflicting votes, and its view has timed out.
+    Equivocation,
+}
+
+/// The timeouts of this epoch's leaders.
+#[derive(Debug, Default)]
+pub(super) struct Probation {
+    records: BTreeMap<ValidatorIndex, Record>,
+    /// The last view that this node has left while its leader was on probation.
+    pub(super) last_skipped: Option<View>,
+    /// Set only in simulations.
+    pub(super) is_disabled: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Record {
+    timeouts: u32,
+    latest: BlockTime,
+    /// The end of the probation.
+    until: BlockTime,
+}
+
+impl Record {
+    /// L2: counts a timeout at `time`, and returns the length of the probation in milliseconds.
+    fn add_timeout(&mut self, time: BlockTime, faults: usize) -> u64 {
+        if time > self.latest.plus_millis(MEMORY_MS) {
+            self.timeouts = 0;
+        }
+        self.timeouts = self.timeouts.saturating_add(1);
+        self.latest = time;
+        let factor = self.timeouts.checked_sub(2).map_or(0, |it| GROWTH.saturating_pow(it));
+        factor.saturating_mul(FIRST_MS * faults as u64)
+    }
+}
+
+/// L3: the first review of `leader` after `time`. All validators share it whatever their records,
+/// and those of different leaders are spread out, so that their timeouts do not follow each other.
+fn next_review(validators: &ValidatorSet, leader: ValidatorIndex, time: BlockTime) -> BlockTime {
+    let offset = REVIEW_MS * u64::from(leader.0) / validators.len() as u64;
+    time.plus_millis(REVIEW_MS - (time.0 % REVIEW_MS + offset) % REVIEW_MS)
+}
+
+impl Consensus {
+    /// Why this node skips the current view, if it does.
+    pub(super) fn skip_cause(&self) -> Option<SkipCause> {
+        if self.leader_is_absent() {
+            return Some(SkipCause::Absent);
+        }
+        self.on_probation(self.validators.leader(self.view)).map(|it| it.cause)
+    }
+
+    /// Returns the leaders that this node skips.
+    pub(crate) fn skipped_leaders(&self) -> Vec<SkippedLeader> {
+        let skipped = |validator| {
+            // A view in which a leader is skipped may end before its vote arrives.
+            self.on_probation(validator).or_else(|| {
+                let absent = SkippedLeader { validator, cause: SkipCause::Absent, remaining: None };
+                (self.is_down(validator) && self.is_absent(validator)).then_some(absent)
+            })
+        };
+        self.validators.indexes().filter_map(skipped).collect()
+    }
+
+    /// Notes that a nullification is about to end the current view.
+    pub(super) fn judge_leader(&mut self, has_timed_out: bool) {
+        match self.skip_cause() {
+            Some(SkipCause::Timeouts | SkipCause::Equivocation) => {
+                self.probation.last_skipped = Some(self.view);
+            }
+            None if has_timed_out && self.uses_probation() => self.count_timeout(),
+            Some(SkipCause::Absent) | None => {}
+        }
+    }
+
+    fn count_timeout(&mut self) {
+        let leader = self.validators.leader(self.view);
+        let time = self.tip_time().unwrap_or(self.finalized().time);
+        let record = self.probation.records.entry(leader).or_default();
+        let length = record.add_timeout(time, self.validators.faults());
+        let length = if self.accused.contains(&leader) { REVIEW_MS } else { length };
+        record.until = time.plus_millis(length).min(next_review(&self.validators, leader, time));
+        if length > 0 && self.validators.hooks().has_later(LaterFlaw::EndlessProbation) {
+            record.until = BlockTime(u64::MAX);
+        }
+    }
+
+    fn on_probation(&self, validator: ValidatorIndex) -> Option<SkippedLeader> {
+        let records = &self.probation.records;
+        let record = records.get(&validator).filter(|it| it.until > self.finalized().time)?;
+        let time = self.tip_time().filter(|time| *time < record.until && self.uses_probation())?;
+        // L4.
+        let comes_first = |other: &ValidatorIndex| match records.get(other) {
+            Some(it) if time < it.until => (it.timeouts, *other) > (record.timeouts, validator),
+            Some(_) | None => self.is_down(*other),
+        };
+        if self.validators.indexes().filter(comes_first).count() >= self.validators.faults() {
+            return None;
+        }
+        let is_accused = self.accused.contains(&validator);
+        let cause = if is_accused { SkipCause::Equivocation } else { SkipCause::Timeouts };
+        let remaining = Some(Duration::from_millis(record.until.0 - time.0));
+        Some(SkippedLeader { validator, cause, remaining })
+    }
+
+    /// L5: after a whole rotation without a final block, the fault is not that of single leaders.
+    fn uses_probation(&self) -> bool {
+        self.view.0.saturating_sub(self.finalized().view.0) <= self.validators.len() as u64
+            && !self.probation.is_disabled
+            && !self.validators.hooks().has_later(LaterFlaw::NoProbation)
+    }
+
+    fn tip_time(&self) -> Option<BlockTime> {
+        self.header(&self.tip().hash).map(|header| header.time)
+    }
+
+    #[cfg(feature = "simulation")]
+    pub(crate) const fn disable_probation(&mut self) {
+        self.probation.is_disabled = true;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::cluster::{machine, validators};
+    use super::*;
+    use crate::time::Time;
+
+    /// A node that has seen each of the first views time out so often.
+    fn after_timeouts(size: usize, counts: &[u32]) -> Consensus {
+        let mut node = machine(size, 0, Time::ZERO);
+        for (view, count) in (1..).zip(counts) {
+            node.view = View(view);
+            (0..*count).for_each(|_| node.count_timeout());
+        }
+        node
+    }
+
+    fn skipped_views(node: &Consensus) -> Vec<u64> {
+        let is_skipped = |view: &u64| node.on_probation(node.validators.leader(View(*view)));
+        (1..=node.validators.len() as u64).filter(|view| is_skipped(view).is_some()).collect()
+    }
+
+    #[test]
+    fn probation_grows_from_the_second_timeout_until_a_minute_has_none() {
+        let mut record = Record::default();
+        let lengths = [0, 1, 7, 67, 128].map(|at| record.add_timeout(BlockTime(at * 1_000), 3));
+        assert_eq!(lengths, [0, 6_000, 24_000, 96_000, 0]);
+    }
+
+    #[test]
+    fn reviews_depend_only_on_the_leader() {
+        let review =
+            |leader, at| next_review(&validators(4), ValidatorIndex(leader), BlockTime(at));
+        assert_eq!([0, 29_999, 30_000].map(|at| review(0, at).0), [30_000, 30_000, 60_000]);
+        assert_eq!([1, 2, 3].map(|leader| review(leader, 0).0), [22_500, 15_000, 7_500]);
+    }
+
+    #[test]
+    fn only_the_f_worst_leaders_are_skipped_and_absent_ones_come_first() {
+        let mut node = after_timeouts(7, &[2, 5, 3, 4, 1]);
+        assert_eq!(skipped_views(&node), [2, 4]);
+        node.note_failed_leader(View(5));
+        assert_eq!(skipped_views(&node), [2]);
+        assert!((1..4).all(|size| after_timeouts(size, &[9]).skipped_leaders().is_empty()));
+    }
+
+    #[test]
+    fn nobody_is_on_probation_after_a_rotation_without_a_final_block() {
+        let mut node = after_timeouts(4, &[2]);
+        assert_eq!(node.skip_cause(), Some(SkipCause::Timeouts));
+        for view in 5..100 {
+            node.view = View(view);
+            assert_eq!(node.skip_cause(), None);
+            node.judge_leader(true);
+        }
+        assert_eq!(node.probation.records.values().map(|it| it.timeouts).sum::<u32>(), 2);
+    }
+
+    #[test]
+    fn an_equivocator_is_skipped_after_its_first_timeout() {
+        let mut node = after_timeouts(4, &[]);
+        node.accused.insert(node.validators.leader(node.view));
+        node.judge_leader(false);
+        assert_eq!(node.skip_cause(), None);
+        node.judge_leader(true);
+        assert_eq!(node.skip_cause(), Some(SkipCause::Equivocation));
+    }
+}
