@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::diagnostic::{Diagnostic, DiceWait, StallCause};
+use bitcraps_protocol::diagnostic::{Diagnostic, DiceWait, SkippedLeader, StallCause};
 use serde::{Deserialize, Serialize};
 
 /// The reason why no table can roll.
@@ -36,6 +36,21 @@ pub struct StallView {
     pub description: String,
     /// The suggested fix.
     pub next: String,
+}
+
+/// A validator whose turns as leader the node skips.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct SkippedLeaderView {
+    /// The validator's index.
+    pub validator: u16,
+    /// `absent`, `timeouts` or `equivocation`.
+    pub cause: String,
+    /// The milliseconds until it may lead again, unless it is absent.
+    pub remaining_ms: Option<u64>,
+    /// A one-line description.
+    pub description: String,
 }
 
 /// How far block time is ahead of the node's clock, and why.
@@ -113,6 +128,18 @@ impl DiceWaitView {
             validators: wait.validators.iter().map(|index| index.0).collect(),
             remaining_ms: wait.remaining.map(|remaining| remaining.as_millis() as u64),
             description: wait.to_string(),
+        }
+    }
+}
+
+impl SkippedLeaderView {
+    /// Converts the core's description to its JSON form.
+    pub fn of(skipped: &SkippedLeader) -> Self {
+        Self {
+            validator: skipped.validator.0,
+            cause: skipped.cause.name().into(),
+            remaining_ms: skipped.remaining.map(|remaining| remaining.as_millis() as u64),
+            description: skipped.to_string(),
         }
     }
 }

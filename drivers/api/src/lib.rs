@@ -86,7 +86,9 @@ pub use change::{
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 #[doc(hidden)]
 pub use compat::*;
-pub use diagnosis::{DiagnosticView, DiceWaitView, StallView, TimeAheadView, UndecidedView};
+pub use diagnosis::{
+    DiagnosticView, DiceWaitView, SkippedLeaderView, StallView, TimeAheadView, UndecidedView,
+};
 pub use error::{Code, Effect, RequestError};
 pub use event::{EventLine, EventView, event};
 pub use game::{

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bluetooth::BluetoothView;
 use crate::change::MarkView;
-use crate::diagnosis::{DiceWaitView, StallView, TimeAheadView, UndecidedView};
+use crate::diagnosis::{DiceWaitView, SkippedLeaderView, StallView, TimeAheadView, UndecidedView};
 use crate::gateway::IrohEndpoint;
 use crate::life::LifeView;
 use crate::trust::TrustView;
@@ -105,6 +105,9 @@ pub struct ConditionView {
     /// Why the node has waited too long for a block or for its disk, while that lasts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<StallView>,
+    /// The validators whose turns as leader the node skips.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped_leaders: Vec<SkippedLeaderView>,
     /// Why block time is more than ten seconds ahead of the node's clock, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block_time_ahead: Option<TimeAheadView>,
@@ -438,6 +441,7 @@ impl ConditionView {
             halt_cause: None,
             abstain_cause: None,
             dice_wait: None,
+            skipped_leaders: Vec::new(),
             stall: None,
             block_time_ahead: None,
             bluetooth: None,

@@ -139,6 +139,7 @@ export const words = {
       no_proposal: 'No block in time',
       missing_votes: 'Too few votes',
       leader_absent: 'Leader absent',
+      leader_on_probation: 'Leader skipped',
       leader_gave_up: 'Leader gave up',
     }),
     legend: 'How to read the votes',

@@ -41,6 +41,7 @@ pub(super) fn describe(handle: &Handle, core: &Status) -> ConditionView {
     }
     view.stall = findings.stall;
     view.dice_wait = findings.dice_wait;
+    view.skipped_leaders = findings.skipped_leaders;
     view.block_time_ahead = findings.time_ahead.map(|ahead| ahead.view());
     view.life = Some(handle.life());
     view

@@ -80,7 +80,9 @@ pub use bitcraps_api::{
     TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{CauseCode, Effect, GatewayProblem, GatewayView, RouteView};
-pub use bitcraps_api::{DiagnosticView, DiceWaitView, StallView, TimeAheadView, UndecidedView};
+pub use bitcraps_api::{
+    DiagnosticView, DiceWaitView, SkippedLeaderView, StallView, TimeAheadView, UndecidedView,
+};
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
     GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, find_game,

@@ -171,6 +171,17 @@ async fn absent_validators_are_named() {
     });
     await_log(&home, &["WARN", "view_failed", &format!("leader={absent}")]);
     assert_line(&answer(&home, &["status"]), &["recently ", "view "]);
+    block_until("it is skipped", || {
+        pay(&home);
+        let status = json(&home, &["status"]);
+        let mut skipped = status["skipped_leaders"].as_array()?.iter();
+        skipped.any(|it| it["validator"] == absent && it["cause"] == "absent").then_some(())
+    });
+    let skipped = format!("validator {absent} does not lead");
+    block_until("status and doctor name it", || {
+        let texts = [answer(&home, &["status"]), doctor(&home)];
+        texts.iter().all(|text| text.contains(&skipped)).then_some(())
+    });
 
     cluster.kill(2).await;
     let _payment = start_payment(&home);

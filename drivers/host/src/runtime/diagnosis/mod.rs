@@ -17,7 +17,7 @@ mod watchdog;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bitcraps_api::{DiagnosticView, DiceWaitView, StallView};
+use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView, StallView};
 
 use crate::sys::sync::{Mutex, lock};
 pub(crate) use block_time::TimeAhead;
@@ -37,13 +37,14 @@ pub(crate) struct Diagnosis {
     is_muted: AtomicBool,
 }
 
-/// A node's current stall, dice wait and clock lead.
+/// A node's current stall, dice wait, skipped leaders and clock lead.
 #[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub(crate) stall: Option<StallView>,
     /// Whether the stall blocks the node's thread.
     pub(crate) is_blocked: bool,
     pub(crate) dice_wait: Option<DiceWaitView>,
+    pub(crate) skipped_leaders: Vec<SkippedLeaderView>,
     pub(crate) time_ahead: Option<TimeAhead>,
     /// The time since the height last changed, or else since the start.
     pub(crate) since_block: Duration,

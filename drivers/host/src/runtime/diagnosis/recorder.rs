@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_api::{DiagnosticView, DiceWaitView};
+use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView};
 use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::node::{Node, Status};
@@ -63,6 +63,7 @@ impl Recorder {
             stall: stall::select(now, node.stall(now), &self.syncs),
             is_blocked: false,
             dice_wait: node.dice_wait(now).as_ref().map(DiceWaitView::of),
+            skipped_leaders: node.skipped_leaders().iter().map(SkippedLeaderView::of).collect(),
             time_ahead: self.blocks.ahead(),
             since_block: self.blocks.since_block(now),
         };

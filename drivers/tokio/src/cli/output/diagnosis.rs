@@ -23,6 +23,9 @@ pub(crate) fn waits(view: &ConditionView, waiting_for: &str) -> String {
     {
         line(&mut text, "no dice", &wait.description);
     }
+    for (nth, leader) in view.skipped_leaders.iter().enumerate() {
+        line(&mut text, if nth == 0 { "skipped" } else { "" }, &leader.description);
+    }
     if let Some(ahead) = &view.block_time_ahead {
         line(&mut text, "time", &ahead.description);
         line(&mut text, "", &ahead.next);

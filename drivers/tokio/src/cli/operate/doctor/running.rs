@@ -44,6 +44,11 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     for silent in absence::silent(client, condition).await {
         checks.push(check("votes", Err((silent, absence::SILENT_ADVICE))));
     }
+    // Not a failure, because play goes on, and the fault may be another machine's.
+    for leader in &condition.skipped_leaders {
+        let advice = format!("{}; if that lasts, run `doctor` on its machine", leader.description);
+        checks.push(check("leaders", Ok(advice)));
+    }
     if let Some(trust) = condition.status.trust() {
         checks.push(check("trust", Ok(validators::sentences(&trust))));
     }
