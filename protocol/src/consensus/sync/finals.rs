@@ -33,15 +33,32 @@ const MAX_BACKOFF: u32 = 2;
 impl Consensus {
     /// Requests finalized blocks from a neighbour that is ahead.
     pub(super) fn catch_up(&mut self) {
-        if self.sync.fetch.is_some() || self.sync.is_paused {
+        if self.sync.is_paused || self.sync.fetch.is_some() && !self.has_better_source() {
             return;
         }
+        self.end_fetch();
         let from = self.next_unknown_height();
         let inherited_backoff = mem::take(&mut self.sync.inherited_backoff);
         if self.sync.claimed < Some(from) {
             self.sync.turns = Turns::new();
             return;
         }
+        if !self.sync.turns.have_begun() {
+            self.demote_silent();
+        }
+        let Some((link, _)) = self.next_source() else { return };
+        let Some(known) = self.sync.links.get_mut(&link) else { return };
+        known.backoff = known.backoff.max(inherited_backoff);
+        let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
+        self.sync.fetch = Some(Fetch { link, from, sent: self.now, expires });
+        self.report_fetch(CatchUpStep::Requested, link, from);
+        let message = Message::Request(Request::Decided { from });
+        self.outputs.push_back(Output::Send { link, message });
+    }
+
+    /// The first neighbour in the queue that claims to have the next block.
+    fn next_source(&self) -> Option<(LinkId, &Link)> {
+        let from = self.next_unknown_height();
         let trusts_all = !self.trusts_only_validators();
         let lacks_ancestors = self.lacks_ancestors();
         let is_trusted = |link: &Link| {
@@ -52,15 +69,27 @@ impl Consensus {
         let has_more = |link: &Link| {
             link.has_reached(from) && !link.has_declined && (lacks_ancestors || is_trusted(link))
         };
-        let ahead = self.sync.links.iter_mut().filter(|(_, link)| has_more(link));
+        let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
         let next = ahead.min_by_key(|(_, link)| (!is_trusted(link), link.rank));
-        let Some((&link, known)) = next else { return };
-        known.backoff = known.backoff.max(inherited_backoff);
-        let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
-        self.sync.fetch = Some(Fetch { link, from, sent: self.now, expires });
-        self.report_fetch(CatchUpStep::Requested, link, from);
-        let message = Message::Request(Request::Decided { from });
-        self.outputs.push_back(Output::Send { link, message });
+        next.map(|(id, link)| (*id, link))
+    }
+
+    /// Whether a silent neighbour has the outstanding request only because its status came first.
+    /// One that takes over and fails moves behind it, and so cannot keep interrupting a slow link.
+    fn has_better_source(&self) -> bool {
+        let asked = self.sync.fetch.as_ref().and_then(|fetch| self.sync.links.get(&fetch.link));
+        let Some(asked) = asked.filter(|it| it.is_silent) else { return false };
+        self.next_source().is_some_and(|(_, next)| !next.is_silent && next.rank < asked.rank)
+    }
+
+    /// Moves the silent neighbours to the back of the queue, in their order.
+    fn demote_silent(&mut self) {
+        let silent = self.sync.links.iter().filter(|(_, link)| link.is_silent);
+        let mut silent: Vec<_> = silent.map(|(id, link)| (link.rank, *id)).collect();
+        silent.sort_unstable();
+        for (_, link) in silent {
+            self.sync.demote(link);
+        }
     }
 
     /// The next height to fetch: above the finalized blocks and those received on top of them whose
@@ -83,6 +112,7 @@ impl Consensus {
         self.report_fetch(CatchUpStep::TimedOut, link, self.next_unknown_height());
         if let Some(known) = self.sync.links.get_mut(&link) {
             known.backoff = (known.backoff + 1).min(MAX_BACKOFF);
+            known.is_silent = true;
         }
         self.sync.set_status(link, None);
         self.sync.demote(link);
@@ -162,6 +192,9 @@ impl Consensus {
             self.sync.received_from = Some(link);
             self.sync.turns.add_bytes(bytes);
             height = height.next();
+        }
+        if let Some(known) = self.sync.links.get_mut(&link) {
+            known.is_silent = false;
         }
         self.report_fetch(CatchUpStep::Received, link, self.sync.received);
         if self.sync.turns.is_over() {

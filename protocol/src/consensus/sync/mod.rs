@@ -93,6 +93,8 @@ struct Link {
     rank: u64,
     /// How often the timeout of block requests to it has been doubled.
     backoff: u32,
+    /// Whether a block request to it has timed out, and it has served none since.
+    is_silent: bool,
     /// The earliest times at which it may be sent another catch-up status, certificate or request.
     /// These limit the traffic that one neighbour can cause or receive.
     next_status: Time,
@@ -205,9 +207,10 @@ impl Sync {
         let mut next =
             Self { last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) };
         for (id, link) in self.links.into_entries() {
-            let Link { peer, announced, epoch, later, rank, backoff, throttle, .. } = link;
+            let Link { peer, announced, epoch, later, rank, backoff, is_silent, throttle, .. } =
+                link;
             let new = Link::new(peer, link.is_authenticated, now);
-            let link = Link { announced, epoch, rank, backoff, throttle, ..new };
+            let link = Link { announced, epoch, rank, backoff, is_silent, throttle, ..new };
             next.links.insert(id, link);
             if let Some((epoch, finalized)) = later
                 && claims_from.is_some_and(|from| from <= epoch)
@@ -333,6 +336,7 @@ impl Link {
             peer,
             is_authenticated,
             backoff: 0,
+            is_silent: false,
             status: None,
             view: View(0),
             announced: None,

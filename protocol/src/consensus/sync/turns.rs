@@ -36,6 +36,11 @@ impl Turns {
         Self { link: None, current: Transfer::NONE, previous: Transfer::NONE }
     }
 
+    /// Whether any request has ended.
+    pub(super) const fn have_begun(&self) -> bool {
+        self.link.is_some()
+    }
+
     /// Records a request that has ended.
     pub(super) fn record(&mut self, link: LinkId, waited: Duration) {
         if self.link.replace(link) != Some(link) {

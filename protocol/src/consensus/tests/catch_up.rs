@@ -2,6 +2,7 @@
 
 use alloc::vec;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::cluster::{context, genesis, key};
 use super::guards::{closing, decided};
@@ -27,7 +28,7 @@ fn lagging() -> Consensus {
 }
 
 fn connect(node: &mut Consensus, link: LinkId) {
-    node.handle(Time::ZERO, Input::LinkUp { link, peer: key(link.0 as usize + 2).peer() });
+    node.handle(node.now, Input::LinkUp { link, peer: key(link.0 as usize + 2).peer() });
     claim(node, link);
 }
 
@@ -41,11 +42,11 @@ fn answer(node: &mut Consensus, link: LinkId, blocks: Vec<Decided>) -> Vec<Outpu
 
 /// Delivers a message, and reports every block that the node wants executed as valid.
 fn deliver(node: &mut Consensus, link: LinkId, message: Message) -> Vec<Output> {
-    node.handle(Time::ZERO, Input::Received { link, message });
+    node.handle(node.now, Input::Received { link, message });
     let mut outputs = Vec::new();
     while let Some(output) = node.poll() {
         if let Output::Validate(block) = &output {
-            node.handle(Time::ZERO, Input::Validated { block: block.hash(), valid: true });
+            node.handle(node.now, Input::Validated { block: block.hash(), valid: true });
         }
         outputs.push(output);
     }
@@ -142,4 +143,33 @@ fn reconnecting_does_not_move_a_neighbour_ahead_of_others() {
     connect(&mut node, LinkId(9));
     node.handle(Time::ZERO, Input::LinkDown { link: HOSTILE });
     assert_eq!(requests(&drain(&mut node)), [(HONEST, 1)]);
+}
+
+/// A node that asks the hostile neighbour again after a timeout, since no other claims to be ahead.
+/// The honest one has connected after that timeout.
+fn asking_again() -> Consensus {
+    let mut node = ready(3);
+    claim(&mut node, HOSTILE);
+    let later = Time::ZERO + Duration::from_secs(2);
+    node.handle(later, Input::Tick);
+    node.handle(later, Input::LinkUp { link: HONEST, peer: key(10).peer() });
+    assert_eq!(requests(&claim(&mut node, HOSTILE)), [(HOSTILE, 1)]);
+    node
+}
+
+#[test]
+fn another_neighbour_takes_over_from_a_silent_one_but_only_once() {
+    let mut node = asking_again();
+    assert_eq!(requests(&claim(&mut node, HONEST)), [(HONEST, 1)]);
+    assert_eq!(requests(&claim(&mut node, HOSTILE)), []);
+    assert_eq!(requests(&answer(&mut node, HONEST, vec![])), [(HOSTILE, 1)]);
+    assert_eq!(requests(&claim(&mut node, HONEST)), []);
+}
+
+#[test]
+fn a_neighbour_that_serves_blocks_again_keeps_its_turn() {
+    let mut node = asking_again();
+    let blocks = vec![notarized(first_proposal().block)];
+    assert_eq!(requests(&answer(&mut node, HOSTILE, blocks)), [(HOSTILE, 2)]);
+    assert_eq!(requests(&claim(&mut node, HONEST)), []);
 }
