@@ -183,9 +183,6 @@ pub enum LaterFlaw {
     SharesStayWithGatherer,
     /// A restored validator waits for ever for an older release to join its jump.
     NoJumpFallback,
-    /// Founders treat the first rules like an upgrade, as releases up to 0.6.0 do: they try once,
-    /// vote for any older rules, and for none above a greeting.
-    FirstRulesUnguarded,
     /// A validator proposes and votes for rolls although it holds a pending complaint.
     ComplaintIgnored,
     /// A validator that refuses a roll for a complaint does not send that to the others.
@@ -196,6 +193,9 @@ pub enum LaterFlaw {
     NoProbation,
     /// A leader's probation never ends.
     EndlessProbation,
+    /// Founders treat the first rules like an upgrade, as releases up to 0.6.0 do: they try once,
+    /// vote for any older rules, and for none above a greeting.
+    FirstRulesUnguarded,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

@@ -225,6 +225,15 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
             Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
         ),
     ),
+    (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
+    (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
+    (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
+    (
+        LaterFlaw::RefusalBelieved,
+        later("refusal-believed", Setting { light: 4, strategies: &["forged-answers"], ..CALM }),
+    ),
+    (LaterFlaw::NoProbation, later("no-probation", LEADERS)),
+    (LaterFlaw::EndlessProbation, later("endless-probation", LEADERS)),
     (
         LaterFlaw::FirstRulesUnguarded,
         AnyCanary {
@@ -240,15 +249,6 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
             )
         },
     ),
-    (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
-    (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
-    (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
-    (
-        LaterFlaw::RefusalBelieved,
-        later("refusal-believed", Setting { light: 4, strategies: &["forged-answers"], ..CALM }),
-    ),
-    (LaterFlaw::NoProbation, later("no-probation", LEADERS)),
-    (LaterFlaw::EndlessProbation, later("endless-probation", LEADERS)),
 ];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.
