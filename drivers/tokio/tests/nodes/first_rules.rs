@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Stdio;
 
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
@@ -45,16 +46,22 @@ fn two_founders_reach_the_named_rules_by_following_the_advice() {
 }
 
 #[test]
-fn host_refuses_rules_without_games() {
+fn host_founds_no_network_without_games_and_awaits_the_upgrade_of_one() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("host");
     let host = ["host", "--listen", "off", "--web", "off", "--lan", "off", "--first-rules", "1"];
-    let refuses = |advice: &str| {
-        let output = run(&home, &host);
-        let said = text(&output.stderr);
-        assert!(output.status.code() == Some(2) && said.contains(advice), "{said}");
-    };
-    refuses("--first-rules auto");
+    let output = run(&home, &host);
+    let said = text(&output.stderr);
+    assert!(output.status.code() == Some(2) && said.contains("--first-rules auto"), "{said}");
+
     answer(&home, &["network", "new", "--validator", &answer(&home, &["key", "card"])]);
-    refuses("network upgrade");
+    let log = directory.path().join("stderr");
+    let stderr = fs::File::create(&log).unwrap();
+    let _host = Process::spawn(command(&home, &host).stdout(Stdio::null()).stderr(stderr));
+    block_until("the advice", || {
+        text(&fs::read(&log).unwrap()).contains("waiting for an upgrade").then_some(())
+    });
+    block_until("the upgrade", || {
+        answer(&home, &["network", "upgrade"]).contains("nothing to upgrade").then_some(())
+    });
 }

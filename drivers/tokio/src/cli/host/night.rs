@@ -16,7 +16,7 @@ use bitcraps_host::api::{
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chain::rules::HOSTED;
+use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
@@ -251,6 +251,7 @@ fn named_terms(host: &Host) -> GroupRenewal {
 async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
     let mut reported = Instant::now();
     let mut is_explained = false;
+    let mut is_upgrade_advised = false;
     let mut request_block_at = Some(reported + FRIENDS_WAIT);
     loop {
         let condition = client.condition().await?;
@@ -260,12 +261,19 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
             if rules >= HOSTED {
                 return Ok(condition.status.peer);
             }
-            // A new network gets its rules with its first block.
-            if status.height > 0 {
+            if rules > FIRST || status.insecure_dealer {
                 bail!(Usage(format!(
                     "this network has rules {rules}, and a game needs rules {HOSTED}: start it with \
                      `bitcraps node`, and have its validators run `network upgrade`"
                 )));
+            }
+            // A new network gets its rules with its first block.
+            if status.height > 0 && !std::mem::replace(&mut is_upgrade_advised, true) {
+                aside(&format!(
+                    "waiting for an upgrade: this network has rules {rules}, and a game needs \
+                     rules {HOSTED}. Leave this running, and have each validator run `bitcraps \
+                     network upgrade`"
+                ));
             }
         }
         let is_outdated = !is_ready && status.validators == 1 && rules >= HOSTED;
