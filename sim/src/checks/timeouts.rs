@@ -29,12 +29,19 @@ pub(super) struct Timeouts {
     timed_out: BTreeMap<usize, BTreeSet<View>>,
     /// The number of views of any leader that were given up only after a wait.
     waits: u64,
+    /// Whether no node puts leaders on probation.
+    keeps_all_turns: bool,
 }
 
 impl Checks {
     /// Sets how long validators must wait for a sound leader. Zero turns the check off.
     pub(crate) const fn require_timeouts(&mut self, shortest: Duration) {
         self.timeouts.shortest = shortest;
+    }
+
+    /// Removes the exception for leaders that may be on probation.
+    pub(crate) const fn forbid_probation(&mut self) {
+        self.timeouts.keeps_all_turns = true;
     }
 
     /// Returns the number of views in which sound validators have waited in vain.
@@ -95,7 +102,9 @@ impl Timeouts {
                 Err((Check::VoteDiscipline, message))
             }
             Some(_) | None => {
-                timed_out.insert(view);
+                if !self.keeps_all_turns {
+                    timed_out.insert(view);
+                }
                 Ok(())
             }
         }
@@ -118,5 +127,16 @@ mod tests {
         assert!(passes(1, 3, None) && passes(2, 3, Some(1)));
         assert!(!passes(1, 4, Some(0)), "one timeout is no reason to skip it");
         assert!(passes(200, 5, Some(0)) && passes(1, 6, Some(0)) && !passes(1, 7, Some(1)));
+    }
+
+    #[test]
+    fn earlier_timeouts_excuse_nothing_in_a_run_without_probation() {
+        let mut timeouts =
+            Timeouts { shortest: WAIT, keeps_all_turns: true, ..Timeouts::default() };
+        let passes = [(1, WAIT), (2, WAIT), (3, WAIT / 2)].map(|(view, waited)| {
+            timeouts.entered(Time::ZERO, View(view));
+            timeouts.nullified(Time::ZERO + waited, View(view), Some(0)).is_ok()
+        });
+        assert_eq!(passes, [true, true, false]);
     }
 }
