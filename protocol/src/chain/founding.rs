@@ -74,10 +74,21 @@ impl Founding {
             (founder.closing, founder.ordinary) = (Some(version), 0);
         } else if is_linked && founder.announced.is_none() {
             // Only release 0.1.0 does not greet.
-            founder.ordinary = ORDINARY_TURNS;
+            founder.ordinary = founder.ordinary.saturating_add(1).max(ORDINARY_TURNS);
         } else {
             founder.ordinary = founder.ordinary.saturating_add(1);
         }
+    }
+
+    /// The rules that a founder without a greeting is taken to announce (G3): its proposals have
+    /// shown them for a whole rotation, and the founders that have shown more make no `quorum`.
+    pub(crate) fn implied_greeting(&self, index: ValidatorIndex, quorum: usize) -> Option<u32> {
+        let founder = self.founders.get(&index)?;
+        let version = founder.closing.unwrap_or(rules::FIRST);
+        let newer = self.founders.values().filter(|it| it.announced.or(it.closing) > Some(version));
+        let is_needed = 1 + newer.count() < quorum;
+        let insists = founder.announced.is_none() && founder.ordinary > ORDINARY_TURNS;
+        (insists && is_needed && version < self.wanted).then_some(version)
     }
 
     pub(crate) fn on_own_proposal(&mut self, version: u32) {
@@ -175,6 +186,19 @@ mod tests {
             });
             assert_eq!(oldest, expected);
         }
+    }
+
+    #[test]
+    fn a_founder_without_a_greeting_counts_as_older_only_if_the_quorum_needs_it() {
+        let mut founding = among(4);
+        founding.on_greeting(TWO, 5);
+        let implied = [(); 2].map(|()| {
+            founding.on_proposal(ONE, rules::FIRST, true);
+            founding.implied_greeting(ONE, 3)
+        });
+        assert_eq!(implied, [None, Some(rules::FIRST)]);
+        founding.on_proposal(ValidatorIndex(3), 5, false);
+        assert_eq!(founding.implied_greeting(ONE, 3), None);
     }
 
     #[test]

@@ -34,9 +34,13 @@ impl Node {
 
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
-        let validator = self.consensus.validators().index(&peer);
         // Every release that greets has rules 2.
-        let version = validator.map_or(rules::NEWEST, |_| version.max(rules::RECONFIGURATION));
+        self.note_release(peer, version.max(rules::RECONFIGURATION));
+    }
+
+    fn note_release(&mut self, peer: PeerId, version: u32) {
+        let validator = self.consensus.validators().index(&peer);
+        let version = validator.map_or(rules::NEWEST, |_| version);
         let is_news = self.epochs.set_supported_rules(peer, version);
         self.chain.set_supported_rules(self.epochs.supported_rules());
         let Some(validator) = validator else { return };
@@ -60,9 +64,12 @@ impl Node {
         let leader = self.consensus.validators().leader(view);
         if self.consensus.is_leader() {
             self.chain.founding_mut().on_own_proposal(version);
-        } else {
-            let is_linked = self.validator(leader).is_some_and(|peer| self.mesh.is_linked(peer));
-            self.chain.founding_mut().on_proposal(leader, version, is_linked);
+        } else if let Some(peer) = self.validator(leader) {
+            self.chain.founding_mut().on_proposal(leader, version, self.mesh.is_linked(peer));
+            let quorum = self.consensus.validators().quorum();
+            if let Some(implied) = self.chain.founding().implied_greeting(leader, quorum) {
+                self.note_release(peer, implied);
+            }
         }
     }
 

@@ -70,9 +70,9 @@ impl Epochs {
         self.outdated.iter().map(|(peer, version)| (*peer, *version))
     }
 
-    /// The newest rules that no validator is known to lack.
+    /// The newest rules that no validator is known to lack. Nobody can veto leaving rules 1.
     pub(super) fn supported_rules(&self) -> u32 {
-        self.outdated.values().copied().min().unwrap_or(rules::NEWEST)
+        self.outdated.values().copied().min().unwrap_or(rules::NEWEST).max(rules::RECONFIGURATION)
     }
 
     pub(super) const fn request_rules(&mut self, version: u32) {
