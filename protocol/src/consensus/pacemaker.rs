@@ -48,26 +48,33 @@ pub(super) enum Ending {
     Nullified,
 }
 
-/// The failed views among the last n.
+/// The last n views.
 #[derive(Debug, Default)]
 struct Rotation {
     validators: usize,
     faults: usize,
-    /// For each view, oldest first, whether it failed.
-    views: VecDeque<bool>,
+    /// Oldest first.
+    views: VecDeque<Outcome>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outcome {
+    Quick,
+    /// Successful, after more than half of the base timeout.
+    Slow,
+    Failed,
 }
 
 impl Rotation {
-    fn push(&mut self, has_failed: bool) {
-        self.views.push_back(has_failed);
+    fn push(&mut self, outcome: Outcome) {
+        self.views.push_back(outcome);
         if self.views.len() > self.validators {
             self.views.pop_front();
         }
     }
 
-    /// Whether faulty leaders may have caused all of them.
-    fn has_few_failures(&self) -> bool {
-        self.views.iter().filter(|has_failed| **has_failed).count() <= self.faults
+    fn count(&self, outcome: Outcome) -> usize {
+        self.views.iter().filter(|it| **it == outcome).count()
     }
 }
 
@@ -101,10 +108,16 @@ impl Pacemaker {
         self
     }
 
+    /// Whether at most 2f of the last n views have failed, so that honest leaders succeed.
+    pub(super) fn has_few_failures(&self) -> bool {
+        self.rotation.count(Outcome::Failed) <= 2 * self.rotation.faults
+    }
+
     /// How the view ends if its nullification arrives `now`.
     pub(super) fn nullified_at(&self, now: Time, brisk: bool) -> Ending {
         let start = self.starts_at(brisk);
-        if now < start + self.timeout() / 2 {
+        // An overdue proposal restarts the timer, but does not undo the wait for it.
+        if now < start.min(self.idle_until(brisk)) + self.timeout() / 2 {
             Ending::Skipped
         } else if now < start + self.timeout() * 5 / 4 {
             Ending::TimedOut
@@ -127,7 +140,12 @@ impl Pacemaker {
             }
             self.since_late = 0;
         }
-        self.rotation.push(is_late || ending != Ending::Notarized);
+        let slow = self.base_timeout() / 2;
+        self.rotation.push(match self.busy_since {
+            _ if is_late || ending != Ending::Notarized => Outcome::Failed,
+            Some(since) if now.since(since) > slow => Outcome::Slow,
+            Some(_) | None => Outcome::Quick,
+        });
         match ending {
             Ending::Notarized if !is_late => {
                 self.has_doubled = false;
@@ -135,13 +153,16 @@ impl Pacemaker {
                 self.successes = self.successes.saturating_add(1);
                 if let Some(since) = self.busy_since {
                     self.latest = now.since(since);
+                    // Otherwise f leaders that just beat the timeout would raise it without end.
+                    let is_rare = self.rotation.count(Outcome::Slow) <= self.rotation.faults;
+                    let sample = if is_rare { self.latest.min(slow) } else { self.latest };
                     // 7/8 old and 1/8 new, so that a single slow view hardly matters.
-                    self.typical = (self.typical * 7 + self.latest) / 8;
+                    self.typical = (self.typical * 7 + sample) / 8;
                 }
             }
             Ending::Skipped => {}
             // Otherwise f faulty leaders in a row would cost 2^f timeouts.
-            Ending::TimedOut if self.has_doubled && self.rotation.has_few_failures() => {}
+            Ending::TimedOut if self.has_doubled && self.has_few_failures() => {}
             Ending::Notarized | Ending::TimedOut | Ending::Nullified => {
                 self.has_doubled = true;
                 // Liveness needs a timeout above the real delay, which a failed view does not
@@ -325,10 +346,36 @@ mod tests {
     }
 
     #[test]
-    fn f_failures_in_a_row_double_the_timeout_once_unless_votes_are_slow() {
-        assert_eq!(timeouts_after([124; 5]), [2, 2, 2, 4, 8]);
+    fn up_to_2f_failures_in_a_row_double_the_timeout_once_unless_votes_are_slow() {
+        assert_eq!(timeouts_after([124; 8]), [2, 2, 2, 2, 2, 2, 4, 8]);
         assert_eq!(timeouts_after([125; 3]), [2, 4, 8]);
-        assert_eq!(timeouts_after([0, 0, 101, 101]), [1, 1, 2, 4], "skipped views count");
+        assert_eq!(timeouts_after([0, 0, 0, 0, 0, 101, 101])[5..], [2, 4], "skipped views count");
+    }
+
+    #[test]
+    fn only_more_than_f_slow_leaders_keep_raising_the_timeout() {
+        let longest = [3, 4].map(|slow_leaders| {
+            let validators = super::super::cluster::validators(10);
+            let mut now = Time::ZERO;
+            let mut pacemaker = Pacemaker::new(Config::default(), now).among(&validators);
+            let timeouts = (0..1_000).map(|view| {
+                let is_slow = view % 10 < slow_leaders;
+                pacemaker.busy(now);
+                now = now + if is_slow { pacemaker.timeout() } else { Duration::from_millis(10) };
+                pacemaker.enter(now, Ending::Notarized);
+                pacemaker.timeout().as_millis()
+            });
+            timeouts.skip(500).max().unwrap()
+        });
+        assert_eq!(longest, [250, 30_000]);
+    }
+
+    #[test]
+    fn an_overdue_proposal_does_not_hide_a_timeout() {
+        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let now = pacemaker.times_out_at(true);
+        pacemaker.busy(now);
+        assert_eq!(pacemaker.nullified_at(now, true), Ending::TimedOut);
     }
 
     #[test]

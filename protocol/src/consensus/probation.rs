@@ -44,7 +44,7 @@ pub enum SkipCause {
     Absent,
     /// Its views keep timing out.
     Timeouts,
-    /// It has signed conflicting votes, and its view has timed out.
+    /// It has signed conflicting votes, and its view has failed.
     Equivocation,
 }
 
@@ -64,6 +64,20 @@ struct Record {
     latest: BlockTime,
     /// The end of the probation.
     until: BlockTime,
+    /// The latest timeout's view and probation in milliseconds, until block time has passed it.
+    undated: Option<(View, u64)>,
+}
+
+impl Probation {
+    /// Starts recent probations again at a final block's `time`, which is that of the votes in the
+    /// view `parent`. Block time stands still while views fail, so a pause would use them up.
+    pub(super) fn on_block(&mut self, parent: View, time: BlockTime, validators: &ValidatorSet) {
+        for (leader, record) in &mut self.records {
+            if let Some((_, length)) = record.undated.take_if(|(view, _)| *view < parent) {
+                record.begin(time, length, next_review(validators, *leader, time));
+            }
+        }
+    }
 }
 
 impl Record {
@@ -76,6 +90,11 @@ impl Record {
         self.latest = time;
         let factor = self.timeouts.checked_sub(2).map_or(0, |it| GROWTH.saturating_pow(it));
         factor.saturating_mul(FIRST_MS * faults as u64)
+    }
+
+    fn begin(&mut self, time: BlockTime, length_ms: u64, review: BlockTime) {
+        self.latest = time;
+        self.until = self.until.max(time.plus_millis(length_ms).min(review));
     }
 }
 
@@ -109,11 +128,12 @@ impl Consensus {
 
     /// Notes that a nullification is about to end the current view.
     pub(super) fn judge_leader(&mut self, has_timed_out: bool) {
+        let counts = has_timed_out || self.accused.contains(&self.validators.leader(self.view));
         match self.skip_cause() {
             Some(SkipCause::Timeouts | SkipCause::Equivocation) => {
                 self.probation.last_skipped = Some(self.view);
             }
-            None if has_timed_out && self.uses_probation() => self.count_timeout(),
+            None if counts && self.uses_probation() => self.count_timeout(),
             Some(SkipCause::Absent) | None => {}
         }
     }
@@ -124,7 +144,8 @@ impl Consensus {
         let record = self.probation.records.entry(leader).or_default();
         let length = record.add_timeout(time, self.validators.faults());
         let length = if self.accused.contains(&leader) { REVIEW_MS } else { length };
-        record.until = time.plus_millis(length).min(next_review(&self.validators, leader, time));
+        record.begin(time, length, next_review(&self.validators, leader, time));
+        record.undated = Some((self.view, length));
         if length > 0 && self.validators.hooks().has_later(LaterFlaw::EndlessProbation) {
             record.until = BlockTime(u64::MAX);
         }
@@ -148,9 +169,11 @@ impl Consensus {
         Some(SkippedLeader { validator, cause, remaining })
     }
 
-    /// L5: after a whole rotation without a final block, the fault is not that of single leaders.
+    /// L5: if a whole rotation has no final block, or may have none of an honest leader, the fault
+    /// is not that of single leaders.
     fn uses_probation(&self) -> bool {
         self.view.0.saturating_sub(self.finalized().view.0) <= self.validators.len() as u64
+            && self.pacemaker.has_few_failures()
             && !self.probation.is_disabled
             && !self.validators.hooks().has_later(LaterFlaw::NoProbation)
     }
@@ -168,6 +191,7 @@ impl Consensus {
 #[cfg(test)]
 mod tests {
     use super::super::cluster::{machine, validators};
+    use super::super::pacemaker::Ending;
     use super::*;
     use crate::time::Time;
 
@@ -223,12 +247,34 @@ mod tests {
     }
 
     #[test]
-    fn an_equivocator_is_skipped_after_its_first_timeout() {
+    fn nobody_is_on_probation_while_only_f_leaders_succeed() {
+        let mut node = after_timeouts(4, &[2]);
+        let skips = [(); 3].map(|()| {
+            node.pacemaker.enter(Time::ZERO, Ending::Skipped);
+            node.skip_cause().is_some()
+        });
+        assert_eq!(skips, [true, true, false]);
+    }
+
+    #[test]
+    fn a_long_pause_neither_uses_up_a_probation_nor_clears_the_count() {
+        let mut node = after_timeouts(4, &[2]);
+        let leader = node.validators.leader(View(1));
+        let start = node.finalized().time;
+        let end = next_review(&node.validators, leader, start.plus_millis(80_000));
+        for (parent, time) in [(0, start), (2, end), (3, end.plus_millis(500))] {
+            node.probation.on_block(View(parent), time, &node.validators);
+        }
+        let mut record = node.probation.records[&leader];
+        assert_eq!((record.until, record.add_timeout(end, 1)), (end.plus_millis(2_000), 8_000));
+    }
+
+    #[test]
+    fn an_equivocator_is_skipped_after_its_first_failed_view() {
         let mut node = after_timeouts(4, &[]);
         node.accused.insert(node.validators.leader(node.view));
-        node.judge_leader(false);
         assert_eq!(node.skip_cause(), None);
-        node.judge_leader(true);
+        node.judge_leader(false);
         assert_eq!(node.skip_cause(), Some(SkipCause::Equivocation));
     }
 }

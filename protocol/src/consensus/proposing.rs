@@ -451,6 +451,7 @@ impl Consensus {
         for (at, (hash, notarization)) in path[..ordinary].iter().zip(notarizations).enumerate() {
             let block = self.tree.finalize(hash);
             self.absences.on_block(&block.header, &self.validators);
+            self.probation.on_block(block.header.parent.view, block.header.time, &self.validators);
             let finalization = self
                 .rounds
                 .get(&block.header.view)

@@ -307,7 +307,9 @@ impl Model {
     }
 
     fn end_view(&mut self, it: &Harness, view: View, has_succeeded: bool) {
-        if view == self.view && !has_succeeded && self.timers.is_half_over(it.now) {
+        let counts =
+            self.timers.is_half_over(it.now) || self.guilty.contains(&it.peers.leader(view));
+        if view == self.view && !has_succeeded && counts {
             *self.timeouts.entry(it.peers.leader(view)).or_default() += 1;
         }
         if view >= self.view {

@@ -26,6 +26,8 @@ pub(super) struct Timers {
     validators: usize,
     /// For each view, whether it has failed.
     failed: Vec<bool>,
+    /// For each view, whether it has succeeded after more than half of the undoubled timeout.
+    slow: Vec<bool>,
     has_doubled: bool,
 }
 
@@ -41,6 +43,7 @@ impl Timers {
             late: 0,
             validators,
             failed: Vec::new(),
+            slow: Vec::new(),
             has_doubled: false,
         }
     }
@@ -52,7 +55,7 @@ impl Timers {
 
     /// Whether a view that is nullified `now` counts as timed out.
     pub(super) fn is_half_over(&self, now: Time) -> bool {
-        now + self.timeout() / 2 >= self.view_end()
+        now + self.timeout() / 2 >= self.view_end().min(self.idle_end() + self.timeout())
     }
 
     pub(super) fn end_view(&mut self, now: Time, is_notarized: bool) {
@@ -60,19 +63,22 @@ impl Timers {
         let is_prompt = !is_notarized && now < self.view_end() + self.timeout() / 4;
         // Karn's algorithm.
         let is_late = self.started.is_some_and(|started| now.since(started) > self.timeout());
+        let undoubled = (self.smoothed * 4).clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
         if is_notarized && is_late && self.late != 0 {
-            let at_least = (self.smoothed * 4).clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
-            self.smoothed = (self.smoothed * 7 + at_least) / 8;
+            self.smoothed = (self.smoothed * 7 + undoubled) / 8;
         }
         self.late = self.late << 1 | u8::from(is_notarized && is_late);
         let has_succeeded = is_notarized && !is_late;
-        if let Some(started) = self.started.take().filter(|_| has_succeeded) {
-            self.smoothed = (self.smoothed * 7 + now.since(started)) / 8;
+        let faults = (self.validators - 1) / 3;
+        let length = self.started.take().filter(|_| has_succeeded).map(|it| now.since(it));
+        self.slow.push(length > Some(undoubled / 2));
+        if let Some(length) = length {
+            let most = if self.recent(&self.slow) > faults { length } else { undoubled / 2 };
+            self.smoothed = (self.smoothed * 7 + length.min(most)) / 8;
         }
         self.entered = now;
         self.failed.push(!has_succeeded);
-        let failures = self.failed.iter().rev().take(self.validators).filter(|it| **it).count();
-        if is_skipped || is_prompt && self.has_doubled && 3 * failures < self.validators {
+        if is_skipped || is_prompt && self.has_doubled && self.recent(&self.failed) <= 2 * faults {
             return;
         }
         self.has_doubled = !has_succeeded;
@@ -80,6 +86,11 @@ impl Timers {
             true => self.doublings.saturating_sub(1),
             false => MOST_DOUBLINGS.min(self.doublings + 1),
         };
+    }
+
+    /// Counts the marked views among the last n.
+    fn recent(&self, marks: &[bool]) -> usize {
+        marks.iter().rev().take(self.validators).filter(|it| **it).count()
     }
 
     /// When a leader with nothing to order proposes.
