@@ -50,14 +50,14 @@ impl Consensus {
         self.gathers() || rounds.any(|(_, round)| round.is_contested())
     }
 
-    /// Whether this validator's clock was more than a view timeout ahead of the median when it
-    /// voted for the tip.
-    pub(crate) fn is_clock_ahead(&self) -> bool {
-        let Some((tip, me)) = self.highest.as_ref().zip(self.index()) else { return false };
-        let own = tip.votes().find(|vote| vote.voter == me).map(|vote| vote.statement);
-        let Some(Statement::Notarize { time, .. }) = own else { return false };
+    /// How far this validator's clock was ahead of the median when it voted for the tip, in
+    /// milliseconds, if that exceeds a view timeout.
+    pub(crate) fn clock_lead_ms(&self) -> Option<u64> {
+        let (tip, me) = self.highest.as_ref().zip(self.index())?;
+        let own = tip.votes().find(|vote| vote.voter == me)?;
+        let Statement::Notarize { time, .. } = own.statement else { return None };
         let lead_ms = time.0.saturating_sub(tip.median_time().0);
-        u128::from(lead_ms) > self.pacemaker.base_timeout().as_millis()
+        (u128::from(lead_ms) > self.pacemaker.base_timeout().as_millis()).then_some(lead_ms)
     }
 
     /// Whether any validator has nullified the current view.

@@ -42,8 +42,8 @@ struct Tip {
     has_content: bool,
     /// The height that must be finalized for all content up to this block to be final.
     content_until: Height,
-    /// Whether this validator's vote for it shows a fast clock.
-    is_clock_ahead: bool,
+    /// The lead of this validator's clock, if its vote for the block shows one.
+    clock_lead_ms: Option<u64>,
 }
 
 impl Proposer {
@@ -73,6 +73,14 @@ impl Proposer {
         let hash = consensus.tip().hash;
         if consensus.tip_is_executed() && chain.knows(&hash) {
             let tip = self.tip(consensus, hash);
+            // A deadline may have passed only here. After a timeout, this validator could not vote
+            // for the leader's block, so it goes by the median until another one times out.
+            let clock = match tip.clock_lead_ms {
+                Some(lead) if !consensus.is_leader() && !consensus.has_nullify_vote() => {
+                    BlockTime(clock.0.saturating_sub(lead)).max(consensus.finalized().time)
+                }
+                Some(_) | None => clock,
+            };
             let has_coin = has_coin_to_record(chain, &hash);
             let mut content = chain.has_content(&hash, clock) || has_coin;
             let due = chain.next_check(&hash).filter(|due| *due > clock);
@@ -97,10 +105,6 @@ impl Proposer {
                     content = false;
                     self.deadline = Some(self.deadline.map_or(until, |due| due.min(until)));
                 }
-            } else if tip.is_clock_ahead && !consensus.has_nullify_vote() {
-                // A deadline may have passed only here. After a timeout, this validator could not
-                // vote for the leader's block, so it lets another one time out first.
-                content = has_coin;
             }
             // If a block's finalization fails, only that of a descendant can replace it.
             let is_unsettled = consensus.finalized().height < tip.content_until;
@@ -121,7 +125,7 @@ impl Proposer {
             bytes: consensus.body_bytes(&hash).unwrap_or(0),
             has_content: consensus.header(&hash).filter(has_content).is_some(),
             content_until: newest.map_or(Height(0), |header| header.height),
-            is_clock_ahead: consensus.is_clock_ahead(),
+            clock_lead_ms: consensus.clock_lead_ms(),
         };
         *self.tip.insert(tip)
     }
