@@ -143,7 +143,7 @@ impl Founder {
     /// The newest rules for which it seems to vote.
     fn limit(&self) -> Option<u32> {
         let ordinary = (self.ordinary >= ORDINARY_TURNS).then_some(rules::FIRST);
-        [self.announced, self.closing, ordinary].into_iter().flatten().min()
+        [self.announced, self.closing.or(ordinary)].into_iter().flatten().min()
     }
 }
 
@@ -186,6 +186,14 @@ mod tests {
             });
             assert_eq!(oldest, expected);
         }
+    }
+
+    #[test]
+    fn ordinary_blocks_after_a_closing_block_do_not_lower_the_rules() {
+        let mut founding = among(2);
+        founding.on_proposal(ONE, 5, false);
+        (0..10).for_each(|_| founding.on_proposal(ONE, rules::FIRST, false));
+        assert_eq!((founding.oldest(), founding.implied_greeting(ONE, 2)), (5, None));
     }
 
     #[test]

@@ -120,6 +120,9 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     if let Command::Game(GameCommand::Restore(arguments)) = &cli.command {
         backup::warn_of_target(&config, arguments.target.as_deref());
     }
+    if matches!(cli.command, Command::Host(_)) {
+        host::check_first_rules(&config)?;
+    }
     config.remember_flags()?;
     let runtime = start_runtime()?;
     // A note would garble the full-screen table, which shows its own errors.

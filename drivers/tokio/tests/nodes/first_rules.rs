@@ -53,6 +53,7 @@ fn host_founds_no_network_without_games_and_awaits_the_upgrade_of_one() {
     let output = run(&home, &host);
     let said = text(&output.stderr);
     assert!(output.status.code() == Some(2) && said.contains("--first-rules auto"), "{said}");
+    assert!(!home.join("first-rules").exists(), "a refused value is remembered");
 
     answer(&home, &["network", "new", "--validator", &answer(&home, &["key", "card"])]);
     let log = directory.path().join("stderr");

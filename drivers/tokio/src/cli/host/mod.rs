@@ -63,6 +63,19 @@ const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
 const SUPPLY: Chips = Chips(100_000_000);
 
+/// Refuses first rules with which a new network could have no game.
+pub(crate) fn check_first_rules(config: &Settings) -> Result<(), Usage> {
+    match config.first_rules.value {
+        Some(version @ ..HOSTED) if !DataDir::new(&config.data_dir.value).has_genesis() => {
+            Err(Usage(format!(
+                "rules {version} have no hosted games: pass --first-rules {HOSTED} or later, or \
+                 --first-rules auto"
+            )))
+        }
+        Some(_) | None => Ok(()),
+    }
+}
+
 pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> anyhow::Result<()> {
     if config.light.value {
         bail!(Usage("a host needs a full node: turn the setting `light` off".into()));
@@ -75,12 +88,6 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
     if !data_dir.has_genesis() {
-        if let Some(version) = config.first_rules.value.filter(|it| *it < HOSTED) {
-            bail!(Usage(format!(
-                "rules {version} have no hosted games: pass --first-rules {HOSTED} or later, or \
-                 --first-rules auto"
-            )));
-        }
         night::check_first(&host, &data_dir, &rules, SUPPLY)?;
     }
     let has_started = watch::Sender::new(false);

@@ -188,7 +188,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         }
         None => {
             data_dir.adopt(&genesis)?;
-            if first_rules.is_some() {
+            if first_rules != data_dir.first_rules()? {
                 data_dir.set_first_rules(first_rules)?;
             }
             data_dir.genesis_path()

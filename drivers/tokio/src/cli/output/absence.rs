@@ -12,10 +12,10 @@ use crate::cli::host::advice;
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
 
 /// The suggested fix for founders who do not reach each other.
-pub(crate) const FOUNDING_ADVICE: &str = "start the other founders with the same genesis file, \
-    from a single `network new`, and with --peers HOST:PORT";
+pub(crate) const FOUNDING_ADVICE: &str = "start the other validators, with --peers HOST:PORT. If \
+    the network is new, all need the same genesis file, from a single `network new`";
 
-/// Whether the node is a validator of a network that has no block yet.
+/// Whether the node is a validator without a block, as in a new network.
 pub(crate) const fn is_founding(view: &ConditionView) -> bool {
     view.status.height == 0 && view.status.validator.is_some() && view.status.abstains.is_none()
 }
@@ -75,7 +75,7 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
-    let next = if is_founding(view) { "The network has no block yet." } else { IF_LOST };
+    let next = if is_founding(view) { "This node has no block yet." } else { IF_LOST };
     format!("Waiting for {any}{}. {next}", names.join(", "))
 }
 

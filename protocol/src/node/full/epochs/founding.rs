@@ -40,6 +40,8 @@ impl Node {
 
     fn note_release(&mut self, peer: PeerId, version: u32) {
         let validator = self.consensus.validators().index(&peer);
+        // A circuit can claim any name.
+        let validator = validator.filter(|it| Some(*it) != self.consensus.index());
         let version = validator.map_or(rules::NEWEST, |_| version);
         let is_news = self.epochs.set_supported_rules(peer, version);
         self.chain.set_supported_rules(self.epochs.supported_rules());
