@@ -64,9 +64,9 @@ fn an_older_founder_is_named_and_gets_its_rules_unless_others_are_required() {
         net.node_mut(older).begin_with_rules(rules::HOSTED);
         net.run_for(SECOND / 2);
         upgrades::greet(&mut net, older, rules::HOSTED);
-        assert_eq!(first_rules(&mut net, 10 * SECOND), expected);
         let named = net.node(honest).standing().older_validators;
         assert_eq!(named, [(net.address(older).peer, rules::HOSTED)]);
+        assert_eq!(first_rules(&mut net, 10 * SECOND), expected);
         let said = core::iter::from_fn(|| net.node_mut(honest).poll_diagnostic());
         let said: Vec<_> = said.filter(|it| it.kind() == "rules").map(|it| it.reason()).collect();
         assert_eq!(said, ["older_release", "other_first_rules"][..2 - usize::from(is_required)]);

@@ -47,7 +47,7 @@ impl Node {
         self.chain.set_supported_rules(self.epochs.supported_rules());
         let Some(validator) = validator else { return };
         let mut needed = self.chain.state().rules();
-        if self.consensus.finalized().height == Height(0) {
+        if self.consensus.finalized().height == Height(0) && self.consensus.epoch() == Epoch(0) {
             self.chain.founding_mut().on_greeting(validator, version);
             // A player without blocks is more likely joining an existing network.
             needed = self.consensus.index().map_or(needed, |_| self.chain.founding().wanted());
