@@ -18,7 +18,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 CALM = "none"
-FLAGS = "--stand-in --clear --until 1s --tables 1 --latency 5 --seed 3 --json"
+FLAGS = "--stand-in --clear --until 1s --tables 1 --latency 5 --seed 3 --threads 1 --json"
 ROLLS = 200
 COLUMNS = ("time to final", "time to dice", "time per roll", "longest pause")
 COLOURS = ("#0072b2", "#e69f00", "#009e73", "#cc79a7")
@@ -52,7 +52,7 @@ def run(program: Path, case: Case) -> Times | None:
     """Runs a case. Prints its command and returns None if it fails."""
     size, strategy, network = case
     # A roll takes at least two views, so the first two rotations have at most `size` rolls.
-    flags = f"--nodes {size} --rolls {ROLLS + size + 1} {FLAGS} {network}"
+    flags = f"--nodes {size} --rolls {ROLLS + size + 2} {FLAGS} {network}"
     if strategy != CALM:
         flags += f" --byzantine {(size - 1) // 3} --strategy {strategy}"
     command = [str(program), "run", *flags.split()]

@@ -374,6 +374,7 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
         return (None, Err(violation));
     }
     world.audit_remaining_faults();
+    world.stopwatch.end_play();
     let (liveness, result) = world::recover(world);
     (Some(liveness), result.and_then(|()| account(world)).and_then(|()| extension::ended(world)))
 }

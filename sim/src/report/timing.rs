@@ -20,7 +20,7 @@ pub struct Timing {
 }
 
 /// Play after the start-up: from the first roll that is settled after two rotations of the leaders,
-/// to the last of the requested rolls.
+/// to the last one before the recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SteadyPlay {
@@ -67,6 +67,8 @@ pub struct Stopwatch {
     blocks: Vec<u64>,
     /// When each roll was first settled, with the view of the newest block.
     settled: BTreeMap<(TableId, Round), (u64, View)>,
+    /// Whether the recovery has begun, which stops validators.
+    is_play_over: bool,
     /// The samples of [`Timing::to_final`], in the order of time.
     pub to_final: Vec<Sample>,
     /// The samples of [`Timing::to_dice`], in the order of time.
@@ -94,7 +96,9 @@ impl Stopwatch {
         {
             self.newest = (*height, *view);
             self.blocks.push(now.as_micros());
-        } else if let Notice::Settled { table, round, .. } = notice {
+        } else if let Notice::Settled { table, round, .. } = notice
+            && !self.is_play_over
+        {
             self.settled.entry((*table, *round)).or_insert((now.as_micros(), self.newest.1));
         }
         if let Notice::Done { id, .. } = notice {
@@ -106,6 +110,10 @@ impl Stopwatch {
         {
             self.to_dice.extend(self.rolls.remove(&(node, *table, *round)).map(since));
         }
+    }
+
+    pub(crate) const fn end_play(&mut self) {
+        self.is_play_over = true;
     }
 
     /// Measures the steady part of the first `rolls` rolls, if there is one.

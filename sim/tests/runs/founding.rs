@@ -51,3 +51,10 @@ fn an_upgrade_is_reported_as_an_operators_step() {
     let ran = Shell::new().expect(0, &format!("{RUN} --rules 4 --upgrade 500ms"));
     assert!(ran.stdout.contains("operators' steps: "), "{}", ran.stdout);
 }
+
+#[test]
+fn steady_play_without_faults_has_no_timeout() {
+    let run = format!("{RUN} --rolls 20 --tables 1 --latency 5 --seed 3 --json");
+    let play = &Shell::new().expect(0, &run).json()["steady_play"];
+    assert!(play["longest_pause_us"].as_u64().unwrap() < 250_000, "{play}");
+}
