@@ -123,7 +123,10 @@ impl Player {
         // a large network's players wait for it, as people would.
         let is_calm = world.now.as_micros() >= world.run_config.faulty_ms * 1_000;
         let is_costly = is_large || self.newcomers.is_some();
-        if is_costly && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
+        let only_awaits_dice = !self.awaited.is_empty() && !world.run_config.awaits_strategies;
+        if (is_costly && workload.rolls > 0 && is_calm || only_awaits_dice)
+            && world.dice_wait().is_some()
+        {
             return DICE_POLL_US;
         }
         let node = rng.below(world.run_config.member_count() as u64) as usize;

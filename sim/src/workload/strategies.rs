@@ -6,7 +6,7 @@ use std::time::Duration;
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::node;
 
-use super::POLL_INTERVAL;
+use super::{POLL_INTERVAL, SMALL_NODES};
 use crate::adversary::{self, Strategy};
 use crate::checks::Violation;
 use crate::config::{DiceKeySource, RunConfig};
@@ -25,16 +25,17 @@ const MAX_WORK: u64 = 1_000_000;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Continues a run with [`RunConfig::awaits_strategies`] until no strategy is left that may yet act.
+/// Other runs continue only for strategies that the wait for a new dice key has kept from acting.
 pub(super) fn complete(world: &mut World) -> Result<(), Violation> {
-    if !world.run_config.awaits_strategies {
-        return Ok(());
-    }
     let config = &world.run_config;
     let validators = u64::from(config.nodes);
+    world.player.awaited = assigned(config).filter(|it| obstacle(config, it).is_none()).collect();
+    if !config.awaits_strategies {
+        await_dice(world)?;
+    }
     let views = MIN_VIEWS + (2 * validators).min(MAX_WORK / validators.pow(2));
     let last_view = world.checks.tally.view + views;
     let deadline = world.now + TIMEOUT;
-    world.player.awaited = assigned(config).filter(|it| obstacle(config, it).is_none()).collect();
     while world.checks.tally.view < last_view && world.now < deadline {
         let has_key = world.dice_wait().is_none();
         let awaited = &mut world.player.awaited;
@@ -50,6 +51,27 @@ pub(super) fn complete(world: &mut World) -> Result<(), Violation> {
         world.run_until(world.now + POLL_INTERVAL)?;
     }
     world.player.awaited.clear();
+    Ok(())
+}
+
+/// Keeps only the awaited strategies that lack a roll because the dice key lacks an attestation,
+/// and waits for that. Scripted and scaled runs choose their own length.
+fn await_dice(world: &mut World) -> Result<(), Violation> {
+    let config = &world.run_config;
+    let full_nodes = config.full_node_count();
+    let is_held = |world: &World| {
+        let sound = (0..full_nodes).filter(|it| world.is_sound(*it));
+        let front = sound.filter_map(|it| world.node(it)).max_by_key(|it| it.header().height);
+        front.is_some_and(node::Node::awaits_attestations)
+    };
+    let is_plain = config.scripts.is_empty() && config.scaled.is_empty();
+    let waits = is_plain && full_nodes <= SMALL_NODES && is_held(world);
+    let lacks_roll = |it: &Strategy| it.needs_rolls() && !world.followed.contains_key(it.name);
+    world.player.awaited.retain(|it| waits && lacks_roll(it));
+    let deadline = world.now + TIMEOUT;
+    while !world.player.awaited.is_empty() && is_held(world) && world.now < deadline {
+        world.run_until(world.now + POLL_INTERVAL)?;
+    }
     Ok(())
 }
 
