@@ -26,8 +26,9 @@ async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
     let mut host = Terminal::start(directory, "host", &hosting);
     let link = host.prints("ticket3").await.trim().to_owned();
     let mut ben = Terminal::join(directory, "Ben B", &link, &["--validate"]);
-    let hint = host.prints("wants to validate").await;
-    assert!(hint.ends_with("confirm 'Ben B'"), "{hint}");
+    // An application that is final before the name is first shown with the key.
+    let hint = host.prints("confirm 'Ben B'").await;
+    assert!(hint.contains("wants to validate") && hint.ends_with("'Ben B'"), "{hint}");
     host.types(hint.split_once("agree with: ").unwrap().1).await;
     until("Ben validates", async || ben.client.status().await.unwrap().validator).await;
     until("Ben votes", async || {
