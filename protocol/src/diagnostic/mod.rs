@@ -279,9 +279,7 @@ impl fmt::Display for SkippedLeader {
         f.write_str(match self.cause {
             SkipCause::Absent => " until it votes again",
             SkipCause::Timeouts => ", because its views keep timing out",
-            SkipCause::Equivocation => {
-                ", because it signed conflicting votes and its view timed out"
-            }
+            SkipCause::Equivocation => ", because it signed conflicting votes and its view failed",
         })
     }
 }

@@ -48,11 +48,11 @@ groups:
           next: "The log names the leader and the error. Compare the validators' releases, and run `bitcraps bugreport`."
 
       - alert: BitcrapsStalled
-        expr: bitcraps_stalled{cause=~"first_rules|failed_views|other"} == 1
+        expr: bitcraps_stalled{cause="other"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is stalled, but not by its disk or absent validators"
+          summary: "{{ $labels.instance }} is stalled, and no single cause is known"
           next: "`bitcraps status` shows what the node is waiting for, and the recent faults."
 
       - alert: BitcrapsNoQuorum

@@ -1,12 +1,14 @@
 //! Founders who name the first rules, disagree about them, or have created two networks.
 
 use std::fs;
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::Stdio;
 
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
 use crate::cluster::{block_until, free_place};
+use crate::http::blocking_get;
 use crate::process::Process;
 
 fn start(home: &Path, flags: &[&str]) -> Process {
@@ -37,6 +39,11 @@ fn two_founders_reach_the_named_rules_by_following_the_advice() {
     let dissenter = start(&moved, &[&joining[..], &flags[..]].concat());
     block_until("the disagreement is named", || {
         (json(&anna, &["status"])["stall"]["cause"] == "first_rules").then_some(())
+    });
+    block_until("the released alert fires", || {
+        let socket = UnixStream::connect(anna.join("api.sock")).unwrap();
+        let metrics = blocking_get(socket, "/v1/metrics").unwrap().body.unwrap();
+        metrics.contains("bitcraps_stalled{cause=\"other\"} 1").then_some(())
     });
     drop(dissenter);
 

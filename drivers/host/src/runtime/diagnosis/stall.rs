@@ -10,14 +10,9 @@ use bitcraps_protocol::time::Time;
 use super::disk::SyncTimes;
 use super::throttle::Throttle;
 
-pub(crate) const STALL_CAUSES: [StallCause; 6] = [
-    StallCause::Disk,
-    StallCause::AbsentValidators,
-    StallCause::InvalidBlock,
-    StallCause::FirstRules,
-    StallCause::FailedViews,
-    StallCause::Other,
-];
+/// The labels of the metric `stalled`. Deployed alerts list them, so later causes count as `other`.
+pub(crate) const STALL_CAUSES: [StallCause; 4] =
+    [StallCause::Disk, StallCause::AbsentValidators, StallCause::InvalidBlock, StallCause::Other];
 
 /// The shortest wait without a known cause that is reported. A busy machine causes shorter ones.
 const UNEXPLAINED_WAIT: Duration = Duration::from_secs(10);

@@ -159,8 +159,11 @@ impl Gauges {
     }
 
     fn follow_findings(&self, findings: &Findings) {
-        for cause in STALL_CAUSES.map(|cause| cause.name()) {
-            let is_stalled = findings.stall.as_ref().is_some_and(|stall| stall.cause == cause);
+        let [named @ .., other] = STALL_CAUSES.map(|cause| cause.name());
+        let label = |cause: &str| named.into_iter().find(|it| *it == cause).unwrap_or(other);
+        let current = findings.stall.as_ref().map(|stall| label(&stall.cause));
+        for cause in named.into_iter().chain([other]) {
+            let is_stalled = current == Some(cause);
             self.stalled.get_or_create(&[("cause", cause.to_owned())]).set(is_stalled.into());
         }
         self.time_ahead.set(findings.time_ahead.and_then(TimeAhead::of_validators).unwrap_or(0.0));
