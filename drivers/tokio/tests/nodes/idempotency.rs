@@ -192,18 +192,30 @@ async fn a_restarted_light_node_proves_a_payment_without_a_key() {
     assert_eq!(player.transaction(&paid.id, false).await.unwrap(), paid);
 }
 
+/// Like [`with_player`], after a refused payment whose nonce is still unused.
+async fn with_refused_payment(is_light: bool) -> (Cluster, String, Client) {
+    // A light node replaces it with a no-op if a copy may survive, as after a change of link.
+    for _ in 0..10 {
+        let (cluster, to, player) = with_player(BITCRAPS.into(), is_light).await;
+        let (host, address) = (&cluster.members[0], cluster.members[1].address().await);
+        let before = host.client.account(&address).await.unwrap().nonce;
+        let refusal = keyed(&player, "a").submit(transfer(&to, 1500), false).await;
+        assert!(matches!(refusal, Err(ClientError::Refused(_))), "{refusal:?}");
+        // It is now affordable, so asking for it must not send it.
+        host.execute(transfer(&address, 1000)).await;
+        if host.client.account(&address).await.unwrap().nonce == before {
+            return (cluster, to, player);
+        }
+        assert!(is_light, "a full node needs no no-op");
+    }
+    panic!("the refusal of a sole validator is never believed");
+}
+
 #[tokio::test]
 async fn a_lost_payment_is_unknown_until_blocks_rule_it_out() {
     for is_light in [false, true] {
-        let (mut cluster, to, player) = with_player(BITCRAPS.into(), is_light).await;
+        let (mut cluster, to, player) = with_refused_payment(is_light).await;
         let home = cluster.members[1].data_dir.clone();
-        let Err(ClientError::Refused(_)) =
-            keyed(&player, "a").submit(transfer(&to, 1500), false).await
-        else {
-            panic!("it is not refused");
-        };
-        // It is now affordable, so asking for it must not send it.
-        cluster.members[0].execute(transfer(&cluster.members[1].address().await, 1000)).await;
         crash_before_outcome(&mut cluster, 1).await;
         until("it has a peer", async || player.account(&to).await.ok()).await;
         let open = until("it is listed", async || player.condition().await.ok()?.undecided).await;
