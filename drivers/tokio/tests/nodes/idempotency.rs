@@ -229,7 +229,9 @@ async fn a_lost_payment_is_unknown_until_blocks_rule_it_out() {
         for _ in 0..32 {
             cluster.members[1].pay(&to).await;
         }
-        assert_eq!(player.played(&open.oldest, false).await.unwrap().effect, Some(Effect::None));
+        // A light node has to search the blocks first.
+        let played = player.played(&open.oldest, true).await.unwrap();
+        assert_eq!(played.effect, Some(Effect::None), "{:?}", played.transaction.state);
         assert_eq!(player.condition().await.unwrap().undecided, None);
     }
 }
