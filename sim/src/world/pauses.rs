@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 const QUIET: Duration = Duration::from_secs(10);
 
-/// What a hop may add outside a full mesh, where gossip that a hostile node drops is repaired.
+/// The extra delay of a hop outside a full mesh, for repairing gossip that a hostile node drops.
 const GOSSIP_REPAIR: Duration = Duration::from_millis(500);
 
 /// The hops of a view: its proposal, and two rounds of votes through an aggregator.
