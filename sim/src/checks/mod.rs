@@ -13,6 +13,8 @@ mod forgeries;
 mod games;
 mod keys;
 mod ledger;
+#[cfg(any(test, feature = "fuzzing-peer"))]
+pub(crate) mod memory;
 mod pace;
 mod records;
 mod shares;
