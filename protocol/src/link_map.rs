@@ -12,7 +12,7 @@ use crate::link::LinkId;
 const SLOTS_PER_ENTRY: usize = 4;
 
 /// A map with the interface and the order of a `BTreeMap<LinkId, T>`.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct LinkMap<T> {
     /// Sorted by link.
     entries: Vec<(LinkId, T)>,

@@ -54,6 +54,7 @@ pub enum RecordKey {
 
 /// Assigns record positions and tracks which of them are durable.
 #[derive(Debug, Default)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Journal {
     next: u64,
     durable: u64,

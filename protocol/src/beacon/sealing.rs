@@ -33,6 +33,7 @@ pub struct SealingKey([u8; 32]);
 pub struct SealingKeyError;
 
 /// The secret half of a [`SealingKey`], zeroized on drop.
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct SealingSecret {
     secret: Zeroizing<Scalar>,
     public: Element,

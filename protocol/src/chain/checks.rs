@@ -17,7 +17,7 @@ const MAX_UNFINISHED: usize = 4096;
 pub(crate) type CheckId = Hash;
 
 /// The checks that are unfinished or held. Callers bound the number of held ones.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Checks {
     entries: BTreeMap<CheckId, Check>,
     /// The order in which checks are handed out. Ids that are no longer queued are skipped.
@@ -25,7 +25,7 @@ pub(super) struct Checks {
     unfinished: usize,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Check {
     signed: SignedTransaction,
     stage: Stage,

@@ -34,7 +34,7 @@ const SAMPLED_SENDERS: usize = 16;
 const STALE_MS: u64 = 1000;
 
 /// The progress of the search for content on one parent.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Search {
     parent: BlockHash,
     /// Senders that are not checked yet.

@@ -58,7 +58,7 @@ pub enum PartAnswer {
 }
 
 /// A running download.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Download {
     timeout: Duration,
     /// The factor of `timeout`. It doubles when the last source times out: the path may be slow.
@@ -85,7 +85,7 @@ pub(crate) struct Download {
 }
 
 /// A snapshot that is being downloaded.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Target {
     offer: Offer,
     assembly: Assembly,
@@ -99,7 +99,7 @@ struct Target {
 }
 
 /// The download of a second snapshot from one source.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Trial {
     link: LinkId,
     target: Target,

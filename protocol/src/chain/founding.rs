@@ -16,8 +16,8 @@ const OLDER_ATTEMPTS: u32 = 2;
 /// also propose them after one failed view, although they still vote for later rules.
 const ORDINARY_TURNS: u32 = 3;
 
-/// What this node wants, and what the other founders have shown since it started.
-#[derive(Debug)]
+/// The first rules that this node requests, and the evidence about the other founders' releases.
+#[derive(Clone, Debug)]
 pub(crate) struct Founding {
     wanted: u32,
     /// Whether the operator has named these rules, so that no older ones are accepted.

@@ -23,7 +23,7 @@ const VOTER_MARGIN: u64 = 6;
 const MAX_FAILURES: u8 = 2;
 
 /// The local knowledge that shortens the wait.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct KeyWait {
     /// Since when validators have been absent.
     absences: BTreeMap<PeerId, BlockTime>,

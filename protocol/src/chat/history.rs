@@ -23,14 +23,14 @@ pub struct Line {
 }
 
 /// At most [`LINES`] messages in each of at most [`ROOMS`] rooms.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct History {
     pub(super) rooms: BTreeMap<Room, RoomHistory>,
     /// The total number of messages so far.
     said: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct RoomHistory {
     lines: VecDeque<Line>,
     newest: u64,

@@ -81,7 +81,7 @@ pub(crate) enum Verdict {
 pub(crate) struct RateLimitError;
 
 /// Recent chat messages and per-author rate limits.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Chat {
     history: History,
     /// Rate limits for table messages.

@@ -14,13 +14,13 @@ use crate::identity::PeerId;
 use crate::time::BlockTime;
 
 /// The validators of this epoch whose latest turn as leader has no final block.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Absences {
     entries: BTreeMap<PeerId, Absence>,
     is_changed: bool,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Absence {
     /// The time of the second block after the first missed turn. That of the first comes from its
     /// parent's votes, which may be much older.

@@ -50,7 +50,7 @@ pub enum JournalState {
 pub(super) const UNKNOWN: View = View(u64::MAX);
 
 /// Whether this validator knows its own votes, and so whether it may vote.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) enum Memory {
     /// It knows all its votes.
     #[default]

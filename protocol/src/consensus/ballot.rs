@@ -11,7 +11,7 @@ use crate::block::{BlockHash, View};
 use crate::hooks::{Flaw, Hooks};
 
 /// One validator's own votes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ballot {
     cast: Cast,
     hooks: Hooks,

@@ -13,7 +13,7 @@ const SLOWER_BY: u64 = 10;
 /// A wall clock that is further behind agreed time than this was set back.
 const MAX_SKEW_MS: u64 = 60_000;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Clock {
     /// The last known wall clock, and when it was reported.
     wall: Option<(BlockTime, Time)>,

@@ -56,7 +56,7 @@ pub enum CatchUpStep {
 }
 
 /// A diagnostic from consensus.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Finding {
     ViewFailed {
         view: View,
@@ -81,7 +81,7 @@ pub(crate) enum Finding {
     CatchUp(CatchUpStep),
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Diagnosis {
     /// `None` unless enabled. The node empties it before it returns to its driver.
     findings: Option<VecDeque<Finding>>,

@@ -8,7 +8,7 @@ use super::{Config, ValidatorSet};
 use crate::time::Time;
 
 /// The timers of the current view.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Pacemaker {
     config: Config,
     entered_at: Time,
@@ -49,7 +49,7 @@ pub(super) enum Ending {
 }
 
 /// The last n views.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Rotation {
     validators: usize,
     faults: usize,

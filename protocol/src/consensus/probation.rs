@@ -49,7 +49,7 @@ pub enum SkipCause {
 }
 
 /// The timeouts of this epoch's leaders.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Probation {
     records: BTreeMap<ValidatorIndex, Record>,
     /// The last view that this node has left while its leader was on probation.

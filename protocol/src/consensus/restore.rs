@@ -33,7 +33,7 @@ pub enum ReplayError {
 }
 
 /// A checkpoint in a later epoch than the records before it: its state was fetched.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Skip {
     ended: Box<Ended>,
     promises: Option<Promises>,

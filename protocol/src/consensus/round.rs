@@ -29,7 +29,7 @@ impl Kind {
 }
 
 /// The votes and certificates of one view: for each validator the first vote of each kind.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Round {
     /// Each of these is sorted by voter.
     notarize: Vec<Vote>,

@@ -18,7 +18,7 @@ pub(super) enum Verdict {
     Invalid,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     block: Arc<Block>,
     verdict: Verdict,
@@ -27,7 +27,7 @@ struct Entry {
 }
 
 /// The unfinalized blocks, rooted at the latest finalized block.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Tree {
     root: Header,
     root_hash: BlockHash,

@@ -33,7 +33,7 @@ const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 const VIEW_REQUEST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Each validator's latest request, and the rate limits on responses.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ViewResponses {
     asked: BTreeMap<ValidatorIndex, Asked>,
     /// When each validator's next request may be relayed.
@@ -47,7 +47,7 @@ pub(super) struct ViewResponses {
 }
 
 /// A validator's latest request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Asked {
     nonce: Hash,
     /// The link on which it arrived.

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::rotation::{Endorsed, Rotation};
 use crate::identity::{Context, PeerId};
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Approvers {
     pub(super) context: Context,
     pub(super) validators: Vec<PeerId>,

@@ -151,6 +151,7 @@ impl FromStr for NetworkKey {
 }
 
 /// A key's cipher state for one network.
+#[derive(Clone)]
 pub(super) struct Sealer {
     pub(super) id: KeyId,
     cipher: ChaCha20Poly1305,

@@ -189,7 +189,7 @@ pub struct Pending {
 }
 
 /// A current or superseded key.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Held {
     key: NetworkKey,
     sealer: Sealer,
@@ -198,7 +198,7 @@ struct Held {
 }
 
 /// The keys of one member.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Keyring {
     own: Keypair,
     present: Approvers,

@@ -18,13 +18,13 @@ const AUTHORS: usize = 1024;
 const EVICTED: usize = AUTHORS / 8;
 
 /// The tracked authors.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Authors {
     budget: Rate,
     authors: BTreeMap<PeerId, Author>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Author {
     /// The replay window of sequence numbers.
     come: Window,

@@ -42,7 +42,7 @@ const WINDOW_BYTES: usize = 16 * 1024;
 const VALIDATOR_DISCOUNT: usize = 4;
 
 /// The batching state that all links share.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Batching {
     unheld: Bucket,
     busy_until: Time,
@@ -54,7 +54,7 @@ pub(super) struct Batching {
 }
 
 /// The batching state of one link.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct LinkBatching {
     /// The lane whose messages are batched; `None` on a datagram link.
     lane: Option<Lane>,

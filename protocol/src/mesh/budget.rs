@@ -32,7 +32,7 @@ pub struct Allowance {
 }
 
 /// The token buckets of a link's [`Allowance`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Budget {
     bytes: Bucket,
     frames: Bucket,
@@ -74,7 +74,7 @@ impl Budget {
 
 /// At most `most` token buckets, by key. The fullest is evicted first, so that a key cannot reset
 /// its bucket by forcing its own eviction.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Buckets<K> {
     rate: Rate,
     most: usize,
@@ -131,7 +131,7 @@ impl<K: Ord + Clone> Buckets<K> {
 const MICROS: u64 = 1_000_000;
 
 /// A token bucket with a [`Rate`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Bucket {
     rate: Rate,
     /// In millionths, so that the refill of a microsecond is a whole number.

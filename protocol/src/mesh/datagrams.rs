@@ -53,7 +53,7 @@ const MOST_DOUBLINGS: u32 = 3;
 
 /// One side of a link. Holds at most one window of datagrams in flight, one of datagrams that
 /// arrived early, one frame that is arriving, and what its owner queued.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Datagrams {
     piece_bytes: usize,
     next: u16,
@@ -83,7 +83,7 @@ pub(super) struct Datagrams {
     unacknowledged: u8,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct UnderWay {
     number: u16,
     kind: u8,

@@ -97,7 +97,7 @@ impl From<Bytes> for Waiting {
 }
 
 /// One link's lanes, each at most `lane_bytes` or one message.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Lanes {
     lane_bytes: usize,
     /// Allocated only while messages wait, which is rare on most links.
@@ -108,7 +108,7 @@ pub(super) struct Lanes {
     overtakes: usize,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Queue {
     messages: VecDeque<Waiting>,
     bytes: usize,

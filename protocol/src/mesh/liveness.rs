@@ -37,7 +37,7 @@ const CONFIRM: Duration = Duration::from_millis(500);
 pub(super) const LARGE_BYTES: usize = 16 * 1024;
 
 /// One link's acknowledgement timers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Liveness {
     /// Whether this node acknowledges messages.
     acknowledges: bool,

@@ -55,7 +55,7 @@ impl Neighbourhood {
 }
 
 /// Links grouped by their peers' neighbourhoods. In a full mesh all are in the same group.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Neighbourhoods {
     links: BTreeMap<Neighbourhood, BTreeSet<LinkId>>,
     /// Caches for each author which links may need a relay. Cleared when a neighbourhood changes or
@@ -154,7 +154,7 @@ impl Announcement {
 /// Schedules this node's neighbour announcements. Each lists n neighbours and goes to all n, so
 /// the delay backs off exponentially while they keep changing, up to one interval for every
 /// [`NEIGHBOURS_AN_INTERVAL`], and one more for every neighbour above [`MANY_NEIGHBOURS`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Schedule {
     interval: Duration,
     /// The last announcement, and the intervals to wait after it.

@@ -16,7 +16,7 @@ const BURST_DIVISOR: u64 = 4;
 const MARGIN_DIVISOR: u64 = 8;
 
 /// One link's outbound traffic.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Pacer {
     pub(super) bytes: Meter,
     pub(super) frames: Meter,

@@ -25,7 +25,7 @@ pub(super) enum Traffic {
 }
 
 /// The token buckets of one link's quotas.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Quotas {
     gossip: Budget,
     unicast: Budget,

@@ -131,7 +131,7 @@ pub(super) struct Record {
 }
 
 /// Points and bans of identities and addresses.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Reputation {
     access: Access,
     pub(super) peers: BTreeMap<PeerId, Record>,

@@ -10,7 +10,7 @@ use crate::link::{CloseReason, LinkId};
 use crate::time::Time;
 
 /// When to check each link: at its deadline, or earlier if traffic has postponed that since.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
     checks: BTreeSet<(Time, LinkId)>,
     /// The time of the first check, which every event reads several times.

@@ -64,6 +64,8 @@ pub use full::setup::{Config, Setup, StartError};
 pub use full::sync::SnapshotConfig;
 pub use light::{LightNode, LightSetup};
 pub use relay::{Relay, RelaySetup};
+#[cfg(feature = "fuzzing")]
+pub use simulated::tap;
 #[cfg(feature = "simulation")]
 pub use simulated::{Heard, Incoming, Outgoing, To, counted_variants};
 

@@ -97,6 +97,7 @@ pub struct RelaySetup {
 /// assert!(matches!(output, Some(LightOutput::Action(Action::Send { link: LinkId(1), .. }))));
 /// ```
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Relay {
     address: Address,
     network: NetworkId,

@@ -33,6 +33,7 @@ const COINS: usize = 64;
 /// A cache of recent rolls and their proofs. It is fed every finalized block in order, so a node
 /// that replays its journal has the same cache as one that never stopped.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Rolls {
     /// The validators of the current epoch, and of earlier epochs with cached rolls.
     validators: BTreeMap<Epoch, List<PeerId, { limits::VALIDATORS }>>,
@@ -47,7 +48,7 @@ pub struct Rolls {
 }
 
 /// The rolls of a block share its finalization and its coin.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct CachedRoll {
     header: Header,
     /// The finalized blocks after it, up to the first that has its own finalization.

@@ -40,6 +40,7 @@ const _: () = assert!(MESSAGE_BYTES < super::Session::MIN_MTU as usize);
 const _: () = assert!(MESSAGE_BYTES < NOISE_BYTES);
 
 /// This node's identity for all its sessions, and the requirements for peers.
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct LocalIdentity {
     address: Address,
     network: NetworkId,
@@ -192,6 +193,7 @@ pub(super) enum Progress {
 }
 
 /// A handshake that is waiting for the peer's next message.
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct Handshake {
     channel: Channel,
     awaits: Step,

@@ -20,6 +20,7 @@ use crate::identity::{Keypair, NetworkId};
 use crate::wire::{Hash, List};
 
 /// A DKG member with its secrets.
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Participant {
     network: NetworkId,
     index: ValidatorIndex,

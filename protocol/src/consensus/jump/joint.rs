@@ -36,7 +36,7 @@ const ROLL_TIMEOUT: Duration = Duration::from_secs(10);
 const ADVICE_AFTER: Duration = Duration::from_secs(10);
 
 /// The state of a joint jump in this epoch.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Joint {
     pub(super) offers: Offers,
     /// This validator's target, and until when it stands by that.

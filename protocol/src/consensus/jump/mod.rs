@@ -101,7 +101,7 @@ pub(super) enum Doubt {
 }
 
 /// The state of this process's jump. It outlasts epochs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Jump {
     /// `None` once the validator has jumped, or needs no jump.
     doubt: Option<Doubt>,

@@ -31,7 +31,7 @@ const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 const RELAY_BURST: u32 = 8;
 
 /// Limits the rate of one validator's offers and jump votes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Budget {
     /// When the last one would have been sent at an even rate.
     spent_until: Time,
@@ -53,7 +53,7 @@ impl Budget {
 }
 
 /// Another validator's latest offer.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Received {
     pub(super) offer: Offer,
     /// The view of its final block, according to its signed offer.
@@ -78,7 +78,7 @@ impl Received {
 }
 
 /// The other validators' offers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
 
 impl Offers {

@@ -11,7 +11,7 @@ use crate::identity::Epoch;
 use crate::link::{Fault, LinkId};
 use crate::wire::{List, encode};
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Serving {
     /// The neighbour's epoch.
     epoch: Epoch,

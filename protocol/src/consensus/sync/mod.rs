@@ -29,7 +29,7 @@ use turns::Turns;
 use wanted::Wanted;
 
 /// The neighbours and the outstanding requests to them.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Sync {
     links: LinkMap<Link>,
     /// Block requests that their link's [`Throttle`] delays, at most one per link.
@@ -69,7 +69,7 @@ pub(super) struct Sync {
     last_vote_summary: Option<LinkId>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Link {
     peer: PeerId,
     /// Whether a handshake has proved `peer`. On a circuit, that is only a hint for routing.
@@ -107,7 +107,7 @@ struct Link {
     throttle: Throttle,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Fetch {
     link: LinkId,
     from: Height,
@@ -115,7 +115,7 @@ struct Fetch {
     expires: Time,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct ViewRequest {
     link: LinkId,
     /// This node's view when it asked.

@@ -14,7 +14,7 @@ const MAX_TURN: Duration = Duration::from_secs(120);
 /// The turn of a neighbour that is twice as fast as its predecessor, as a multiple of that one's.
 const FAST_TURN_FACTOR: u32 = 8;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Turns {
     link: Option<LinkId>,
     current: Transfer,

@@ -11,7 +11,7 @@ use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::limits::VIEW_WINDOW;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Wanted {
     pub(super) ask_at: Time,
     tries: usize,

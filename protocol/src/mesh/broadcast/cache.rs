@@ -26,7 +26,7 @@ pub(super) struct Cached {
 }
 
 /// Holds at most `most_bytes`, or one message. The oldest are evicted first.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Cache {
     most_bytes: usize,
     bytes: usize,

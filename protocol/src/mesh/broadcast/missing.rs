@@ -31,7 +31,7 @@ const WANTED_BYTES: usize =
 pub(in crate::mesh) const ANNOUNCED_BYTES: usize = FIRST_ANNOUNCED as usize * WANTED_BYTES;
 
 /// The missing messages, at most [`FIRST_ANNOUNCED`] for each link.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Missing {
     messages: BTreeMap<MessageId, Wanted>,
     due: BTreeSet<(Time, MessageId)>,
@@ -41,7 +41,7 @@ pub(super) struct Missing {
     lateness: Duration,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Wanted {
     first: LinkId,
     announced: Time,

@@ -111,7 +111,7 @@ pub(in crate::mesh) enum Input {
 }
 
 /// An output from [`Plumtree`].
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::mesh) enum Output {
     /// Deliver a new message.
     Deliver { link: LinkId, attempt: Attempt, body: Bytes },
@@ -128,7 +128,7 @@ pub(in crate::mesh) enum Output {
 }
 
 /// The state of all trees.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::mesh) struct Plumtree {
     limits: Limits,
     seen: Seen,
@@ -153,7 +153,7 @@ pub(in crate::mesh) struct Plumtree {
 }
 
 /// A message that was just delivered.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Latest {
     id: MessageId,
     body: Bytes,
@@ -162,7 +162,7 @@ struct Latest {
 }
 
 /// One established link.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Edge {
     peer: PeerId,
     /// The peer and its neighbours.

@@ -24,7 +24,7 @@ const SAMPLE: u64 = 5;
 const PERIOD_MICROS: u64 = 500_000;
 
 /// The validators, in the order of the bits of a [`Subset`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Validators(Vec<Shorthand>);
 
 /// Some of the validators.

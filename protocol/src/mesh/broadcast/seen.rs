@@ -11,7 +11,7 @@ use crate::mesh::Attempt;
 use crate::time::Time;
 
 /// Remembers at least the newest `generation` messages and at most twice as many.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Seen {
     generation: usize,
     /// The minimum interval between the first two accepted attempts at one message, because relays

@@ -25,6 +25,7 @@ use crate::wire::{Hash, List};
 pub(super) struct PublicKey([u8; 32]);
 
 /// A conversation's ephemeral secret key.
+#[derive(Clone)]
 pub(super) struct Secret {
     secret: Zeroizing<[u8; 32]>,
     pub(super) public: PublicKey,
@@ -42,6 +43,7 @@ pub(super) enum Side {
 }
 
 /// One side of a conversation.
+#[derive(Clone)]
 pub(super) struct Conversation {
     pub(super) id: ConversationId,
     seals: ChaCha20Poly1305,

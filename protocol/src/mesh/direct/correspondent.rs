@@ -43,7 +43,7 @@ pub(super) enum Inner {
 }
 
 /// A peer with whom this node exchanges messages.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Correspondent {
     /// Pending messages. Only the first is being sent.
     waiting: VecDeque<Message>,

@@ -104,7 +104,7 @@ pub(crate) enum Output {
 pub(crate) struct Full;
 
 /// This node's identity as an author.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Author {
     pub(crate) keypair: Keypair,
     pub(crate) address: Address,
@@ -115,6 +115,7 @@ pub(crate) struct Author {
 
 /// The direct messages that a node sends, receives and relays.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(crate) struct DirectMessages {
     own: Author,
     context: Context,

@@ -22,7 +22,7 @@ const SEARCH: Duration = Duration::from_secs(10);
 const MOST_FOUND: Duration = Duration::from_secs(900);
 
 /// Tracks when each validator was last heard.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Absentees {
     own: PeerId,
     validators: BTreeMap<PeerId, Validator>,

@@ -69,7 +69,7 @@ pub(super) enum Reach {
 
 /// At most [`PLACES`] endpoints. Second-hand ones that failed or were never verified are evicted
 /// first.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct AddressBook {
     entries: BTreeMap<Endpoint, Entry>,
     /// Peers with the short backoff; see [`LONGEST_OF_VALIDATORS`].
@@ -82,7 +82,7 @@ pub(super) struct AddressBook {
     radios: BTreeSet<u8>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Entry {
     /// The peer there: proven by the last handshake, or else reported by others.
     pub(super) peer: Option<PeerId>,
@@ -113,7 +113,7 @@ enum Pace {
 }
 
 /// The state of an entry before its link stalled.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Released {
     endpoint: Endpoint,
     since: Time,

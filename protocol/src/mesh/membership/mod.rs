@@ -120,7 +120,7 @@ pub(super) enum Input {
 }
 
 /// An output from [`Membership`].
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Output {
     /// Open a link.
     Dial { endpoint: Endpoint },
@@ -131,7 +131,7 @@ pub(super) enum Output {
 }
 
 /// The membership protocol's state.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Membership {
     own: PeerId,
     links_most: usize,
@@ -160,7 +160,7 @@ pub(super) struct Membership {
 }
 
 /// One established link.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Neighbour {
     peer: PeerId,
     /// The endpoints that it announced for itself.

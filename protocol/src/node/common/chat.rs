@@ -31,6 +31,7 @@ pub(crate) enum Output {
 /// The chat history, and the direct messages that a node sends, receives and forwards. In its
 /// methods, `at` is the timestamp for a new line.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(crate) struct Messenger {
     signer: Signer,
     chat: Chat,

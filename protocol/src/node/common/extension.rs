@@ -39,6 +39,7 @@ pub(crate) type Names = List<Text<NAME_BYTES>, MAX_NAMES>;
 
 /// A message that older releases cannot decode.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "fuzzing", derive(serde::Serialize, serde::Deserialize))]
 pub(crate) enum Extension {
     /// The capabilities of the sender on this link; the response to a probe.
     Capabilities(Names),
@@ -92,7 +93,7 @@ pub(crate) const fn base_cost(message: &[u8]) -> u64 {
 }
 
 /// The known capabilities of the peer at one link.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct PeerCapabilities {
     names: Option<Names>,
     next_probe: Time,

@@ -7,7 +7,7 @@ use crate::consensus::halt::Halt;
 use crate::event::{Action, Notice};
 
 /// What the driver has not polled yet, and whether the node has halted.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Actions {
     queue: VecDeque<Action>,
     diagnostics: Diagnostics,

@@ -25,7 +25,7 @@ enum Source {
 }
 
 /// Supplies consensus with a wall clock if the driver does not, and holds the node's next deadline.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Clock {
     source: Source,
     alarm: Option<Time>,

@@ -30,7 +30,7 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(7);
 pub(super) const AWAITS_DISK: &str =
     "this validator's disk is slow or hangs: its votes wait for a sync of the journal";
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Diagnostics {
     /// `None` unless enabled.
     queue: Option<VecDeque<Diagnostic>>,
@@ -43,7 +43,7 @@ pub(super) struct Diagnostics {
     failed: Option<(View, ValidatorIndex, ViewFailure)>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct InvalidBlock {
     view: View,
     leader: ValidatorIndex,

@@ -59,6 +59,8 @@ use sync::StateSync;
 
 /// A full node of a BitCraps network. The [crate documentation](crate) describes how to drive it.
 ///
+/// With the feature `simulation`, a node can be cloned. That panics if it has an encrypted link.
+///
 /// # Examples
 ///
 /// A sole validator, set up as in the crate's example, transfers chips:
@@ -107,6 +109,7 @@ use sync::StateSync;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct Node {
     // The `pub(super)` fields are those that `simulated.rs` and the tests use.
     genesis: Genesis,

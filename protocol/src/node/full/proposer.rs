@@ -21,7 +21,7 @@ const MAX_WAIT: Duration = Duration::from_secs(3600);
 /// collect little; above it, a block's fixed cost no longer matters.
 const MODERATE_BYTES: Range<usize> = 1024..BODY_TARGET_BYTES / 2;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Proposer {
     /// The hash of a body without content.
     empty_body: Hash,

@@ -29,7 +29,7 @@ use crate::node::simulated::To;
 const EXCUSED_FAULT_COST: u64 = 2;
 
 /// The gossip message being handled, held so that it can be relayed if it is valid.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Gossip {
     link: LinkId,
     attempt: Attempt,

@@ -20,7 +20,7 @@ use crate::time::BlockTime;
 const MUTE_BLOCKS: u64 = 32;
 
 /// The muted and removed players of up to [`ROOMS`] proven tables; the oldest proof is evicted.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Mutes(BTreeMap<TableId, (Height, Vec<PeerId>)>);
 
 impl Mutes {

@@ -105,6 +105,7 @@ impl LightSetup {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub struct LightNode {
     signer: Signer,
     now: Time,

@@ -47,7 +47,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_QUERIES: usize = 64;
 
 /// A connected full node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Peer {
     /// Its place in the order for queries; the lowest is asked first.
     query_turn: u64,
@@ -65,7 +65,7 @@ pub(super) struct Peer {
 }
 
 /// A pending query.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct PendingQuery {
     query: Query,
     /// The query in the last request; see [`request_for`].

@@ -41,7 +41,7 @@ const ROUNDS: usize = 2 * Table::HISTORY;
 type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
 
 /// The subscribed queries, and their state at each peer.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Subscriber {
     keys: Vec<StateKey>,
     table: Option<TableId>,
@@ -59,7 +59,7 @@ pub(super) struct Subscriber {
 }
 
 /// The subscription at one peer.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Feed {
     /// Whether the peer accepts subscriptions.
     can_push: bool,

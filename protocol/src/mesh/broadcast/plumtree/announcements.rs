@@ -26,7 +26,7 @@ const MOST_DIGEST_PAUSE: Duration = Duration::from_millis(250);
 const LINKS_PER_TURN: usize = 16;
 
 /// The announcements that wait for one link.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Queue {
     /// At most [`DIGESTS`].
     pub(super) ids: BTreeSet<MessageId>,

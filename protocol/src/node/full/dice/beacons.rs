@@ -13,6 +13,7 @@ use crate::event::Notice;
 use crate::time::Time;
 
 #[derive(Debug, Default)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct Beacons {
     /// One for each dice key that is in use or that a roll is waiting for.
     by_key: BTreeMap<DiceKeyId, Beacon>,

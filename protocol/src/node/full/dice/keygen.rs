@@ -16,6 +16,7 @@ use crate::time::Time;
 const STEP_INTERVAL: Duration = Duration::from_millis(1);
 
 #[derive(Debug, Default)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct KeyGenerator {
     participants: BTreeMap<Epoch, Participant>,
     is_disabled: bool,

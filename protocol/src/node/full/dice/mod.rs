@@ -31,6 +31,7 @@ pub(super) enum Recipients {
 
 /// The dice components, as the rest of the node sees them.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(crate) struct DiceState {
     config: beacon::Config,
     beacons: Beacons,

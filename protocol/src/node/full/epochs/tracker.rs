@@ -19,7 +19,7 @@ pub(crate) enum Greeting {
     Mutual,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Epochs {
     /// The epoch of the consensus outputs being handled. Consensus itself may already be ahead.
     current: Epoch,

@@ -35,7 +35,7 @@ const MAX_PARKED_PER_CLIENT: usize = 128;
 const MAX_PARKED_PER_PEER: usize = 512;
 
 /// The work that waits for jobs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Offload {
     is_enabled: bool,
     parked: Parked,
@@ -47,7 +47,7 @@ pub(super) struct Offload {
 }
 
 /// A received transaction, with the context needed to handle it later.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     id: TransactionId,
     signed: SignedTransaction,

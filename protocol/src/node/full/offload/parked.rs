@@ -13,7 +13,7 @@ const MAX_BYTES: usize = 3 << 20;
 const MIN_ENTRY_BYTES: usize = 1024;
 
 /// The parked transactions of all links.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Parked {
     /// No queue is empty.
     queues: BTreeMap<LinkId, VecDeque<Entry>>,

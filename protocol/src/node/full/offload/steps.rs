@@ -21,7 +21,7 @@ const STEP_DELAY: Duration = Duration::from_micros(1);
 const MAX_STEP_DELAY: Duration = Duration::from_millis(100);
 
 /// The requests of consensus that are not answered yet.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Steps {
     /// The block to validate, and the checks that it waits for.
     block: Option<(Arc<Block>, Vec<CheckId>)>,

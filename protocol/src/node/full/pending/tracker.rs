@@ -24,7 +24,7 @@ const MAX_OFFER_INTERVAL: Duration = Duration::from_secs(16);
 /// An offer costs one frame per peer, so the interval is multiplied for every this many links.
 const LINKS_PER_INTERVAL: usize = 8;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Pending {
     /// Local commands that are not final yet. Bounded by the mempool.
     commands: BTreeSet<CommandId>,

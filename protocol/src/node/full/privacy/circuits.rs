@@ -45,7 +45,7 @@ const IDLE_TIMEOUT: Limit<Duration> = Limit {
 /// work budget of the relay's link, which all of its peers share.
 const KEY_SYNC_RATE: Rate = Rate { burst: 64, per_second: 4 };
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Circuits {
     own: PeerId,
     circuits: BTreeMap<LinkId, Circuit>,

@@ -29,7 +29,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const MESSAGE_COST: u64 = 5;
 
 /// The requests that this node has made since its key last changed.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct KeySync {
     /// Whether a relay has forwarded a sign of a newer key since the last request.
     is_wanted: bool,

@@ -45,7 +45,7 @@ const RESERVED_WORK: u64 = 50;
 /// The number of blocks by which a validator may be behind the proposer of a key that it endorses.
 const MAX_ENDORSER_LAG: u64 = 2;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Privacy {
     keyring: Keyring,
     network: NetworkId,

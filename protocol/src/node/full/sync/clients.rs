@@ -32,7 +32,7 @@ const CONCURRENT_NODES: usize = 3;
 /// How long a link stays throttled after it last had no room.
 const THROTTLE_DURATION: Duration = Duration::from_secs(3);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct LightClients {
     /// Bounded by the mesh's link limits.
     clients: BTreeMap<LinkId, Client>,
@@ -49,7 +49,7 @@ impl Default for LightClients {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Client {
     /// Transactions whose result is still to be reported. At most [`MAX_PENDING`].
     pending: BTreeMap<TransactionId, SignedTransaction>,

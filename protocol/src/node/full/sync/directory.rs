@@ -25,7 +25,7 @@ const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 const LIST_COST: u64 = 5;
 
 /// The page endpoints of this node and its neighbours, and the links that want them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Directory {
     own: Vec<Endpoint>,
     /// Whether neighbours are asked: for a light node, or for this node's tickets.

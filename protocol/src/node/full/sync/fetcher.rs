@@ -19,7 +19,7 @@ const MAX_REFRESH_DOUBLINGS: u32 = 4;
 /// The number of links up to which all are asked for offers.
 const MANY_LINKS: usize = 64;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Fetcher {
     config: SnapshotConfig,
     network: NetworkId,
@@ -29,7 +29,7 @@ pub(super) struct Fetcher {
 }
 
 /// The offers and epoch ends collected for one download. Offers are bounded by the number of links.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Progress {
     /// Links with an outstanding request for an offer.
     requested: BTreeSet<LinkId>,

@@ -22,7 +22,7 @@ const MAX_BYTES: usize = 128 * 1024;
 const LOAD_COST: u64 = 4;
 
 /// A response whose blocks are being read.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Page {
     from: Height,
     blocks: Vec<(Header, LeafList)>,

@@ -41,6 +41,7 @@ use writer::{Slice, SnapshotWriter};
 
 /// The synchronisation components, as the rest of the node sees them.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(crate) struct StateSync {
     snapshots: Snapshots,
     writer: SnapshotWriter,

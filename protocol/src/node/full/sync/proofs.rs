@@ -32,6 +32,7 @@ const RECEIPT_CACHE_BYTES: Limit<usize> = Limit::capacity(2 << 20, 2048, "receip
 
 /// Data from recent blocks that proofs need and the state does not hold.
 #[derive(Debug)]
+#[cfg_attr(feature = "simulation", derive(Clone))]
 pub(super) struct ProofCache {
     rolls: Rolls,
     headers: Recent,
@@ -47,7 +48,7 @@ pub(super) struct ProofCache {
 }
 
 /// The receipts that were requested, for no particular player.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Receipts {
     encoded: BTreeMap<(TableId, Round), Bytes>,
     /// Their keys, oldest first.

@@ -56,7 +56,7 @@ impl Default for SnapshotConfig {
 }
 
 /// The snapshots that a node creates and serves.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Snapshots {
     config: SnapshotConfig,
     forming: Option<Forming>,
@@ -75,7 +75,7 @@ pub(crate) struct Snapshots {
 }
 
 /// A snapshot that peers can download.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Served {
     certified: Certified,
     state: State,
@@ -84,7 +84,7 @@ struct Served {
 }
 
 /// A snapshot whose block is not proved final yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Forming {
     header: Header,
     notarization: Notarization,

@@ -34,7 +34,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(10);
 const MICROS_PER_BYTE: u64 = 2;
 
 /// The subscribers, at most one per client link.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Subscribers {
     all: BTreeMap<LinkId, Subscriber>,
     /// The end of the pause of each link that has unsubscribed.
@@ -45,7 +45,7 @@ pub(super) struct Subscribers {
     due: Option<Time>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Subscriber {
     peer: PeerId,
     id: u64,
@@ -63,7 +63,7 @@ struct Subscriber {
     due: Time,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Sent {
     root: Hash,
     /// The leaf of each key's entry, if it has one.

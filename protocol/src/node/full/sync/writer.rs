@@ -22,17 +22,17 @@ const SLICE_BYTES: usize = 256 * 1024;
 const MAX_INTERLEAVED_BYTES: usize = MAX_BUFFERED_BYTES / 2;
 
 /// The snapshot that is being written, if any.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct SnapshotWriter(Option<Writing>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Writing {
     certified: Certified,
     stage: Stage,
     interleaved_bytes: usize,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Stage {
     /// The driver has not taken the job yet.
     Queued(State),

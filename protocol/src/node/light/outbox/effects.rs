@@ -27,7 +27,7 @@ const MAX_FINISHED: usize = 2 * MAX_PENDING;
 type TableName = Text<{ limits::NAME_BYTES }>;
 
 /// Final transactions whose effects are not known yet.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Effects {
     /// Bounded by the limit on transactions in flight.
     openings: Vec<Opening>,
@@ -39,7 +39,7 @@ pub(super) struct Effects {
     past_rolls: BTreeSet<(TableId, Round)>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Finished {
     sender: PeerId,
     nonce: Nonce,
@@ -48,7 +48,7 @@ struct Finished {
 }
 
 /// A transaction that opened a table.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Opening {
     id: TransactionId,
     height: Height,

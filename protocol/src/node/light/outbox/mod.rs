@@ -50,7 +50,7 @@ const QUERY_RETRY_DELAY: Duration = Duration::from_secs(1);
 const ACCOUNT_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// An action for the light node to perform.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Output {
     /// Send a transaction to a peer.
     Send(LinkId, SignedTransaction),
@@ -73,7 +73,7 @@ pub(crate) enum Output {
 }
 
 /// The outbox of one light node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Outbox {
     signer: Signer,
     now: Time,
@@ -113,7 +113,7 @@ pub(crate) struct Outbox {
     outputs: VecDeque<Output>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Unsigned {
     submission: SubmissionId,
     operation: Operation,

@@ -28,7 +28,7 @@ const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
 const MIN_MISSED_BLOCKS: u64 = 2;
 
 /// A refusal that no block has confirmed yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Refusal {
     pub(super) error: SubmitError,
     report_at: Time,

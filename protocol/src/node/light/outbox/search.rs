@@ -25,7 +25,7 @@ const ATTEMPTS_PER_PEER: usize = 4;
 const ATTEMPTS_WHILE_SILENT: usize = 10;
 
 /// The search for the blocks above one height.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Search {
     /// The first height that is needed; `None` if there is nothing to search for.
     from: Option<Height>,

@@ -18,7 +18,7 @@ pub(super) const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
 /// The limit of that interval.
 pub(super) const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Sent {
     pub(super) transaction: VerifiedTransaction,
     pub(super) report: Report,
