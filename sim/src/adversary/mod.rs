@@ -14,7 +14,7 @@ mod cheats;
 mod custom;
 mod dealing;
 mod draw;
-mod fields;
+pub(crate) mod fields;
 mod filling;
 mod flooding;
 mod forge;
