@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::{Epoch, NetworkId};
 use super::{Check, Known, Verdict};
 
 /// The chain, put together from the reports of all sound nodes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Agreement {
     blocks: Known<Height, (View, BlockHash)>,
     /// Newest final height of each node.

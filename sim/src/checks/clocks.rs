@@ -16,7 +16,7 @@ use crate::world::SimNode;
 const ROUNDING_MS: i64 = 5;
 
 /// The clock errors so far, and the times at which blocks were proposed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Clocks {
     /// The largest drift of a clock, in either direction.
     drift_ppm: i64,

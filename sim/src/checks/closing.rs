@@ -13,7 +13,7 @@ use super::{Check, Verdict};
 const MAX_ROLLS: u64 = 250;
 
 /// The round in which each closing table was first seen closing.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ClosingTables(BTreeMap<TableId, Round>);
 
 impl ClosingTables {

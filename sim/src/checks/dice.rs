@@ -16,6 +16,7 @@ use bitcraps_protocol::wire::List;
 use super::{Check, Known, Verdict};
 
 /// All rolls and dice keys.
+#[derive(Clone)]
 pub(super) struct DiceTable {
     network: NetworkId,
     /// Keys of all nodes, which open the shares of every dice key.
@@ -34,6 +35,7 @@ pub(super) struct DiceTable {
 type KeyId = (Epoch, u32);
 
 /// A dice key, with enough of its shares to compute a coin.
+#[derive(Clone)]
 struct Opened {
     key: DiceKey,
     secrets: Vec<ShareSecret>,

@@ -12,7 +12,7 @@ use super::{Check, Verdict};
 use crate::oracle::contradict;
 
 /// The votes of faulty validators that sound nodes have received, and their accusations.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Evidences {
     heard: BTreeMap<(usize, ValidatorIndex), Vec<Vote>>,
     accused: BTreeSet<(usize, ValidatorIndex)>,

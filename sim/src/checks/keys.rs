@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::{Epoch, PeerId};
 use super::{Check, Verdict};
 
 /// The key generations of all epochs. Several sets of members may prepare one epoch in turn.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct AllKeys {
     hostile: BTreeSet<PeerId>,
     sets: BTreeMap<(Epoch, Vec<PeerId>), Keys>,
@@ -72,7 +72,7 @@ impl AllKeys {
 }
 
 /// All runs of one set of members.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Keys {
     /// Indexes of hostile members.
     byzantine: BTreeSet<usize>,

@@ -8,7 +8,7 @@ use bitcraps_protocol::wire::Hash;
 use super::{Check, Known, Verdict};
 
 /// The supply, and the states seen so far.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Ledger {
     supply: u128,
     roots: Known<Height, Hash>,

@@ -32,7 +32,7 @@ use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, Operation, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
-use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::simulation::{AccountLimits, LimitGroup, Signatures};
 use bitcraps_protocol::time::Time;
 
@@ -59,7 +59,7 @@ pub(crate) use unattended::Unattended;
 pub use violation::{Check, Violation};
 
 /// All checks of one run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Checks {
     faulty: BTreeSet<usize>,
     byzantine: BTreeSet<usize>,
@@ -71,10 +71,10 @@ pub struct Checks {
     evidences: Evidences,
     keys: AllKeys,
     oracle: Oracle,
-    differential: Differential,
+    differential: Option<Differential>,
     clocks: Clocks,
     closing: ClosingTables,
-    forgeries: Forgeries,
+    forgeries: Option<Forgeries>,
     timeouts: Timeouts,
     pub(crate) unattended: Unattended,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
@@ -109,12 +109,30 @@ impl Checks {
         signatures: Signatures,
         nodes: &[SimNode],
     ) -> Self {
+        let has_signatures = !matches!(signatures, Signatures::StandIn(_));
+        let keypairs: Vec<Keypair> = nodes.iter().map(|node| node.keypair.clone()).collect();
+        Self {
+            differential: Some(Differential::new(genesis, nodes)),
+            forgeries: Some(Forgeries::new(has_signatures.then(|| genesis.clone()))),
+            clocks: Clocks::new(nodes),
+            ..Self::passive(roles, genesis, signatures, &keypairs)
+        }
+    }
+
+    /// Creates checks that only observe, for nodes whose clocks do not drift. They run no
+    /// differential tests, and forge no proofs.
+    pub(crate) fn passive(
+        roles: &Roles,
+        genesis: &Genesis,
+        signatures: Signatures,
+        nodes: &[Keypair],
+    ) -> Self {
         let faulty: BTreeSet<usize> = roles.byzantine.union(&roles.liars).copied().collect();
-        let peers = || nodes.iter().map(|node| node.keypair.peer());
+        let peers = || nodes.iter().map(Keypair::peer);
         let founders = genesis.validators.iter().map(|card| card.address.peer).collect();
         let threshold =
             genesis.dealt().map_or_else(|| genesis.dice_threshold(), |dealt| dealt.key.threshold);
-        let hostile = roles.byzantine.iter().map(|node| nodes[*node].keypair.peer());
+        let hostile = roles.byzantine.iter().map(|node| nodes[*node].peer());
         let stand_in = match signatures {
             Signatures::StandIn(secret) => Some(secret),
             Signatures::Strict | Signatures::Remembered(_) => None,
@@ -133,14 +151,14 @@ impl Checks {
             agreement: Agreement::new(genesis.network(), nodes.len()),
             ledger: Ledger::new(genesis),
             pace: Pace::new(),
-            dice: DiceTable::new(genesis, nodes.iter().map(|node| &node.keypair)),
+            dice: DiceTable::new(genesis, nodes.iter()),
             evidences: Evidences::default(),
             keys: AllKeys::new(hostile.collect()),
             oracle: Oracle::new(genesis, stand_in),
-            differential: Differential::new(genesis, nodes),
-            clocks: Clocks::new(nodes),
+            differential: None,
+            clocks: Clocks::new(&[]),
             closing: ClosingTables::default(),
-            forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
+            forgeries: None,
             timeouts: Timeouts::default(),
             unattended: Unattended::default(),
             loaded: BTreeSet::new(),
@@ -330,9 +348,13 @@ impl Checks {
             return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
         }
         self.closing.check(state.tables().map(|(id, entry)| (id, &entry.table)))?;
-        self.forgeries.state(&self.oracle, state)?;
-        self.differential.state(&self.oracle, state)?;
-        if std::mem::take(&mut self.differential.has_redrawn) {
+        let (Some(forgeries), Some(differential)) = (&mut self.forgeries, &mut self.differential)
+        else {
+            return Ok(());
+        };
+        forgeries.state(&self.oracle, state)?;
+        differential.state(&self.oracle, state)?;
+        if std::mem::take(&mut differential.has_redrawn) {
             self.reach("frozen roll redrawn in a differential test");
         }
         Ok(())

@@ -16,7 +16,7 @@ const BURST_BYTES: u64 = 256_000 + PAYING_PUPPETS * 14_400 + 64 * 1024;
 const BYTES_PER_SECOND: u64 = 2_000;
 
 /// The bytes of the puppets' final transactions.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Pace {
     puppets: BTreeSet<PeerId>,
     bytes: u64,

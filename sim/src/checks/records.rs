@@ -77,7 +77,9 @@ impl Checks {
         self.justification(epoch, &end.block.justification)?;
         self.notarization(epoch, &end.notarization)?;
         self.finalization(epoch, finalization)?;
-        self.forgeries.end(self.terms.of_mut(epoch)?, end)?;
+        if let Some(forgeries) = &mut self.forgeries {
+            forgeries.end(self.terms.of_mut(epoch)?, end)?;
+        }
         self.agreement.ended(&closing)?;
         self.terms.end(epoch, &closing)?;
         if self.terms.epoch_at(node) != closing.epoch {
@@ -146,7 +148,9 @@ impl Checks {
         }
         if self.nullified.insert((epoch, nullification.view)) {
             self.tally.nullified += 1;
-            self.forgeries.nullification(self.terms.of_mut(epoch)?, nullification)?;
+            if let Some(forgeries) = &mut self.forgeries {
+                forgeries.nullification(self.terms.of_mut(epoch)?, nullification)?;
+            }
         }
         self.agreement.nullified(epoch, nullification.view, View(oracle::highest(nullification)))
     }
@@ -244,7 +248,9 @@ impl Checks {
         self.justification(epoch, &block.justification)?;
         self.notarization(epoch, notarization)?;
         finalization.iter().try_for_each(|it| self.finalization(epoch, it))?;
-        self.forgeries.decided(self.terms.of_mut(epoch)?, decided)?;
+        if let Some(forgeries) = &mut self.forgeries {
+            forgeries.decided(self.terms.of_mut(epoch)?, decided)?;
+        }
         self.oracle.candidate(block);
         self.oracle.finalized(header);
         Ok(())
@@ -266,7 +272,9 @@ impl Checks {
         Forgeries::justification(self.terms.of_mut(header.epoch)?, block)?;
         // An opening carries votes of the epoch before its own.
         let signers = adversary::end_in(block).map_or(header.epoch, |end| end.block.header.epoch);
-        self.forgeries.block(&self.oracle, self.terms.of_mut(signers)?, block, &body)?;
+        if let Some(forgeries) = &mut self.forgeries {
+            forgeries.block(&self.oracle, self.terms.of_mut(signers)?, block, &body)?;
+        }
         for executed in &effects.executed {
             self.check_unattended(&executed.id, &executed.transaction)?;
             if let Operation::Bet { bet, .. } = executed.transaction.operation {

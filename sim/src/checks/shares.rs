@@ -10,7 +10,7 @@ use bitcraps_protocol::consensus::{Statement, Vote};
 use super::{Check, Known, Verdict};
 
 /// The shares that sound validators have released.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Shares {
     threshold: usize,
     faulty: usize,

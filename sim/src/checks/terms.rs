@@ -14,7 +14,7 @@ use crate::oracle::{self, Verifier};
 use crate::plan::Roles;
 
 /// One epoch.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Term {
     pub(super) validators: ValidatorSet,
     pub(super) context: Context,
@@ -34,7 +34,7 @@ pub(super) struct Term {
 }
 
 /// All epochs, and the epoch of each node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Terms {
     terms: Vec<Term>,
     /// The epoch of each node by its journal.

@@ -19,7 +19,7 @@ const VIEWS: usize = 64;
 const WAIT: Duration = Duration::from_millis(200);
 
 /// The start of recent views.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Timeouts {
     /// The shortest view timeout; zero if the check does not apply.
     shortest: Duration,

@@ -18,7 +18,7 @@ use crate::oracle::{Governance, Local};
 const LIFETIME: u64 = 10_000;
 
 /// The commands of the operators, and the states that their nodes have had.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Unattended {
     states: BTreeMap<Height, Arc<Governance>>,
     commands: BTreeSet<CommandId>,

@@ -18,7 +18,7 @@ use super::{Final, same};
 pub(super) type Complaint = (usize, String);
 
 /// The chain's results, and each node's notices about them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Clients {
     nodes: BTreeMap<usize, Client>,
     included: BTreeMap<TransactionId, Included>,
@@ -31,7 +31,7 @@ pub(super) struct Clients {
 }
 
 /// The client of one process.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Client {
     /// Whether the node executes blocks. A light node knows less, and may leave details out.
     is_full: bool,
@@ -48,14 +48,14 @@ struct Client {
     executed: Vec<Height>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Included {
     height: Height,
     operation: Hash,
     opened: Option<TableId>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Roll {
     view: View,
     settled: Option<Dice>,

@@ -66,7 +66,7 @@ type Fault = (Option<usize>, Finding);
 pub(crate) type Illegal = &'static str;
 
 /// The final chain, and the state that it must lead to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Oracle {
     model: Model,
     comparison: Comparison,
@@ -84,7 +84,7 @@ pub struct Oracle {
 }
 
 /// A final block.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Final {
     header: Header,
     hash: BlockHash,

@@ -26,7 +26,9 @@ pub(crate) struct Comparison {
     tables: BTreeMap<TableId, Arc<Table>>,
     leaves: BTreeMap<usize, BTreeMap<StateKey, Hash>>,
     /// The tree over the buckets; the children of node i are 2i and 2i + 1.
-    nodes: Vec<Hash>,
+    nodes: BTreeMap<usize, Hash>,
+    /// The hash of an empty subtree of each height, which `nodes` leaves out.
+    empty: Vec<Hash>,
     /// The keys that the current comparison has found, and the buckets that it has changed.
     found: Vec<StateKey>,
     changed: BTreeSet<usize>,
@@ -34,16 +36,14 @@ pub(crate) struct Comparison {
 
 impl Comparison {
     pub(crate) fn new() -> Self {
-        let (mut nodes, mut node) = (vec![Hash::default(); 2 * BUCKETS], merkle_root(Vec::new()));
-        for level in (0..=BUCKETS.ilog2()).rev() {
-            nodes[1 << level..2 << level].fill(node);
-            node = merkle_node(node, node);
-        }
+        let parent = |node: &Hash| Some(merkle_node(*node, *node));
+        let empty = std::iter::successors(Some(merkle_root(Vec::new())), parent);
         Self {
             entries: BTreeMap::new(),
             tables: BTreeMap::new(),
             leaves: BTreeMap::new(),
-            nodes,
+            nodes: BTreeMap::new(),
+            empty: empty.take(BUCKETS.ilog2() as usize + 1).collect(),
             found: Vec::new(),
             changed: BTreeSet::new(),
         }
@@ -220,15 +220,20 @@ impl Comparison {
         }
         let mut parents = BTreeSet::new();
         for bucket in std::mem::take(&mut self.changed) {
-            self.nodes[BUCKETS + bucket] =
-                merkle_root(self.leaves[&bucket].values().copied().collect());
+            let root = merkle_root(self.leaves[&bucket].values().copied().collect());
+            self.nodes.insert(BUCKETS + bucket, root);
             parents.insert((BUCKETS + bucket) / 2);
         }
         while let Some(node) = parents.pop_last().filter(|node| *node > 0) {
-            self.nodes[node] = merkle_node(self.nodes[2 * node], self.nodes[2 * node + 1]);
+            self.nodes.insert(node, merkle_node(self.node(2 * node), self.node(2 * node + 1)));
             parents.insert(node / 2);
         }
-        merkle_seal(BUCKETS, self.nodes[1])
+        merkle_seal(BUCKETS, self.node(1))
+    }
+
+    fn node(&self, index: usize) -> Hash {
+        let height = BUCKETS.ilog2() - index.ilog2();
+        *self.nodes.get(&index).unwrap_or(&self.empty[height as usize])
     }
 }
 

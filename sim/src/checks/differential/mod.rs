@@ -39,7 +39,7 @@ const ACTORS: usize = 10;
 pub(crate) struct Draws<'a>(pub(crate) &'a mut dyn FnMut(u64) -> u64);
 
 /// Runs the differential tests of one run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Differential {
     genesis: Genesis,
     identities: Vec<(Keypair, ProofOfWork)>,

@@ -32,7 +32,7 @@ const FIRST_HEIGHT: u64 = 8;
 const HEIGHT_FACTOR: u64 = 8;
 
 /// Counts the proofs that have been tested.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Forgeries {
     /// `None` if the run has no real signatures, which a new chain or follower would demand.
     genesis: Option<Genesis>,
@@ -58,7 +58,7 @@ impl Checks {
         real: &Receipt,
         trusted: &[Trust<'_>],
     ) {
-        let verdict = self.forgeries.receipt(real, trusted);
+        let verdict = self.forgeries.as_mut().map_or(Ok(()), |it| it.receipt(real, trusted));
         self.judge(now, node, verdict);
     }
 }

@@ -13,7 +13,7 @@ pub(super) const MIN_JUMP: u64 = 1 << 20;
 pub(super) type Rule = (&'static str, Check);
 
 /// One validator's durable votes since it last lost its journal.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ballot {
     notarized: Known<View, BlockHash>,
     /// The `highest` of each nullify vote.
@@ -27,7 +27,7 @@ pub(super) struct Ballot {
 
 /// The blocks of an epoch, and the certificates that could be assembled. As in the proof,
 /// validators that are not sound are taken to sign anything.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Facts {
     root: Parent,
     /// Number of sound votes that complete a quorum.

@@ -14,7 +14,7 @@ use super::{Check, Known, Verdict};
 use guards::{Ballot, Facts};
 
 /// All votes of an epoch seen so far.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Votes {
     known: Known<(ValidatorIndex, Statement), Signature>,
     durable: Known<(ValidatorIndex, Statement), ()>,
