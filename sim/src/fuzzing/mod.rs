@@ -1,7 +1,7 @@
 //! The bodies of the fuzz targets that need whole nodes or the oracle. [`bitcraps_protocol::fuzzing`] explains
 //! how fuzz targets are written and run.
 //!
-//! Except in `craps`, the first byte of an input also selects the rules: 0 to 23 select rules 1, 24
+//! Except in `craps` and `peer`, the first byte of an input also selects the rules: 0 to 23 select rules 1, 24
 //! to 41 rules 2, 42 to 59 rules 3, and all others the newest.
 
 mod craps;
@@ -9,6 +9,8 @@ mod driver;
 mod hostile;
 mod later_steps;
 mod node;
+#[cfg(any(test, feature = "fuzzing-peer"))]
+pub mod peer;
 mod recovery;
 mod situations;
 mod transactions;

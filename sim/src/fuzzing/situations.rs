@@ -203,7 +203,7 @@ impl Net {
 }
 
 /// Replaces the share of [`CHEATED`] with another member's, if the record is a deal.
-fn with_invalid_share(mut record: Record) -> Record {
+pub(super) fn with_invalid_share(mut record: Record) -> Record {
     if let Statement::Deal(deal) = &mut record.statement {
         let mut sealed = deal.sealed.to_vec();
         sealed[CHEATED] = sealed[0];

@@ -1,0 +1,301 @@
+//! Executes the steps of an input on a copy of a moment.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use bitcraps_protocol::event::{Action, Event, Fault, Notice};
+use bitcraps_protocol::node::tap::Message;
+
+use super::edits::{self, Change};
+use super::flood::Origin;
+use super::forge::{self, Forger, Signing};
+use super::input::{Input, Step, Verb};
+use super::kinds::{KINDS, Role, name_of};
+use super::net::{LATENCY, Net};
+use super::play::PLAYS;
+use super::stage::Moment;
+use crate::adversary::fields::Value;
+
+/// The number of events after which an input's waits end at once.
+const MAX_EVENTS: usize = 600;
+/// The number of hops after the last step, in which a proposal can become final.
+const FINAL_HOPS: u32 = 5;
+const BURST_LENGTH: u64 = 70;
+/// The longest wait for the neighbour's next message of a kind.
+const NEXT_TIMEOUT: Duration = Duration::from_millis(60);
+
+/// The record of an input's run, which is kept only on request.
+#[derive(Debug, Default)]
+pub(super) struct Story {
+    pub(super) lines: Vec<String>,
+    /// Each message that was delivered, with its receiver and the fault that this found.
+    pub(super) deliveries: Vec<(&'static str, Role, Option<Fault>)>,
+}
+
+struct Attack<'a> {
+    net: Net,
+    moment: &'a Moment,
+    held: Cow<'a, Value>,
+    receivers: Vec<usize>,
+    /// Whether anything has happened besides messages that were rejected.
+    has_effect: bool,
+    story: Option<&'a mut Story>,
+}
+
+pub(super) fn run(moment: &Moment, input: &Input, story: Option<&mut Story>) {
+    let (victim, mut net) = (moment.receivers[0], moment.net.clone());
+    (net.alone, net.events) = (input.is_alone.then_some(victim), 0);
+    let (held, receivers) = (Cow::Borrowed(moment.held.value()), moment.receivers.clone());
+    let mut attack = Attack { net, moment, held, receivers, has_effect: false, story };
+    attack.tell(|it| {
+        let (kind, plan) = (moment.held.message.kind(), &it.net.plan);
+        let alone = format!("; only {} runs", plan.name(victim));
+        let alone = if input.is_alone { &alone } else { "" };
+        let (neighbour, receivers) = (plan.name(plan.neighbour), it.names(&it.receivers));
+        format!("{}\n{neighbour} holds back its {kind} to {receivers}{alone}", moment.scene)
+    });
+    for step in &input.steps {
+        if step.verb == Verb::Settle && !input.is_alone {
+            return attack.settle(victim, step.subject);
+        }
+        attack.step(*step);
+    }
+    if attack.has_effect {
+        attack.wait(LATENCY * FINAL_HOPS);
+    }
+    attack.net.inspect(victim);
+}
+
+/// Returns the duration that a byte selects: mostly a few hops, and at most a minute.
+fn duration(byte: u8) -> Duration {
+    match u32::from(byte) {
+        hops @ 0..192 => LATENCY * (1 + hops / 24),
+        long => LATENCY * (5 + long % 6) * (2 << ((long - 192) / 6).min(9)),
+    }
+}
+
+impl Attack<'_> {
+    fn tell(&mut self, line: impl FnOnce(&Self) -> String) {
+        if let Some(story) = self.story.take() {
+            story.lines.push(line(self));
+            self.story = Some(story);
+        }
+    }
+
+    /// Continues the last line of the story.
+    fn remark(&mut self, remark: impl FnOnce(&Self) -> String) {
+        self.tell(remark);
+        if let Some(Story { lines, .. }) = &mut self.story {
+            let joined = lines.split_off(lines.len() - 2).join("\n       ");
+            lines.push(joined);
+        }
+    }
+
+    fn names(&self, nodes: &[usize]) -> String {
+        Vec::from_iter(nodes.iter().map(|node| self.net.plan.name(*node))).join(", ")
+    }
+
+    fn step(&mut self, step: Step) {
+        let (plan, kind) = (self.net.plan.clone(), name_of(step.subject));
+        let any_node = |byte: u8| usize::from(byte) % plan.roles.len();
+        let chosen = self.net.alone.or(step.node.checked_sub(1).map(any_node));
+        let node = chosen.unwrap_or(self.receivers[0]);
+        let receivers = match chosen {
+            Some(node) if node == plan.neighbour => plan.honest().collect(),
+            Some(node) => vec![node],
+            None => self.receivers.clone(),
+        };
+        match step.verb {
+            Verb::Send => self.send(step, &receivers),
+            Verb::Edit => {
+                self.tell(|_| "the neighbour changes the held message".into());
+                self.held = Cow::Owned(self.changed(step.change));
+            }
+            Verb::SendNewest | Verb::SendOldest | Verb::Hold => {
+                let is_oldest = step.verb == Verb::SendOldest;
+                let Some(sample) = self.moment.samples.get(kind, is_oldest) else { return };
+                let age = if is_oldest { "oldest" } else { "newest" };
+                self.tell(|_| {
+                    format!("the neighbour takes the {age} {kind} that it has overheard")
+                });
+                self.held = Cow::Borrowed(sample.value());
+                if step.verb != Verb::Hold {
+                    self.send(step, &receivers);
+                }
+            }
+            Verb::SendNext => {
+                if self.intercept((usize::from(step.subject) < KINDS.len()).then_some(kind)) {
+                    self.send(step, &self.receivers.clone());
+                }
+            }
+            Verb::Burst | Verb::Flood => self.flood(step, receivers[0]),
+            Verb::Withhold => {
+                self.tell(|_| format!("the neighbour sends no further {kind}"));
+                self.net.withheld.push(kind);
+            }
+            Verb::Wait => self.wait(duration(step.subject)),
+            Verb::Play => {
+                let (play, other) =
+                    (PLAYS[usize::from(step.subject) % PLAYS.len()], any_node(step.change.value));
+                self.tell(|_| {
+                    format!("the user of {} acts: {play:?} (other user: {other})", plan.name(node))
+                });
+                self.net.play(node, play, other);
+                self.has_effect = true;
+            }
+            Verb::Relink | Verb::ToggleLink => {
+                let other =
+                    if step.verb == Verb::Relink { plan.neighbour } else { any_node(step.subject) };
+                let opens = step.verb == Verb::Relink || self.net.link(node, other).is_none();
+                let change = if opens { "gets a new link" } else { "loses its link" };
+                self.tell(|_| format!("{} {change} to {}", plan.name(node), plan.name(other)));
+                self.net.disconnect(node, other);
+                if opens {
+                    self.net.connect(node, other);
+                    self.wait(LATENCY * 3);
+                }
+            }
+            Verb::Restart => {
+                self.tell(|_| format!("{} crashes and restarts", plan.name(node)));
+                self.net.restart(node);
+                self.has_effect = true;
+            }
+            Verb::Settle => {}
+        }
+    }
+
+    fn wait(&mut self, span: Duration) {
+        self.tell(|_| format!("up to {span:?} pass"));
+        let end = self.net.now + span;
+        while self.net.events < MAX_EVENTS && self.net.step(end) {}
+    }
+
+    /// Runs until the neighbour sends a message of this kind, or of any, and holds that.
+    fn intercept(&mut self, kind: Option<&str>) -> bool {
+        self.tell(|_| format!("the neighbour waits for its next {}", kind.unwrap_or("message")));
+        let (end, net) = (self.net.now + NEXT_TIMEOUT, &mut self.net);
+        loop {
+            if let Some((from, to, frame)) =
+                net.next_frame().filter(|it| it.0 == net.plan.neighbour)
+            {
+                for message in net.read(&frame, from, to) {
+                    let whole = net.hosts[from].node().and_then(|it| message.expanded(it));
+                    let mut forms = whole.iter().chain([&message]);
+                    if let Some(message) =
+                        forms.find(|it| kind.is_none_or(|kind| it.kind() == kind))
+                    {
+                        self.held = Cow::Owned(forge::unpack(message));
+                        self.receivers = net.intercept(&frame);
+                        return true;
+                    }
+                }
+            }
+            if net.events >= MAX_EVENTS || !net.step(end) {
+                return false;
+            }
+        }
+    }
+
+    fn changed(&mut self, change: Change) -> Value {
+        let mut value = self.held.clone().into_owned();
+        if let Some(edit) = change.apply(&mut value, &self.moment.samples) {
+            self.remark(|it| edits::describe(&it.held, change.index_in(&it.held), &edit));
+        }
+        value
+    }
+
+    fn held_kind(&self) -> &'static str {
+        self.held.decode().map_or("message", |it: Message| it.kind())
+    }
+
+    fn send(&mut self, Step { change, signing, .. }: Step, receivers: &[usize]) {
+        self.tell(|it| {
+            format!(
+                "it sends the {} to {}{}",
+                it.held_kind(),
+                it.names(receivers),
+                signing.description()
+            )
+        });
+        let value = self.changed(change);
+        let Some((message, signatures)) = self.net.forger().finish(value, signing) else {
+            return self.remark(|_| "that is no message, so nothing is sent".into());
+        };
+        for node in receivers {
+            self.deliver(&message, *node, signing == Signing::Invalid && signatures > 0);
+        }
+    }
+
+    fn flood(&mut self, step: Step, node: usize) {
+        let origin = Origin::ALL[usize::from(step.subject) % Origin::ALL.len()];
+        let index = step.change.index_in(&self.held);
+        self.tell(|it| {
+            let (kind, path) = (it.held_kind(), edits::path_of(&it.held, index));
+            let length = match step.verb {
+                Verb::Flood => format!("ever more copies of the {kind}{}", origin.description()),
+                _ => format!("{BURST_LENGTH} copies of the {kind}"),
+            };
+            format!(
+                "it sends {} {length}, counting {path} up{}",
+                it.names(&[node]),
+                step.signing.description()
+            )
+        });
+        let forger = Forger { node: None, ..self.net.forger() };
+        let nth = |count| {
+            let mut value = self.held.clone().into_owned();
+            let field = value.nth_mut(index)?;
+            edits::counted(field, count).inspect(|edit| field.apply(edit));
+            Some(forger.finish(value, step.signing)?.0)
+        };
+        if step.verb == Verb::Flood {
+            return self.net.flood(node, origin, nth);
+        }
+        if self.net.link(node, self.net.plan.neighbour).is_some() {
+            for message in Vec::from_iter((0..BURST_LENGTH).map_while(nth)) {
+                self.deliver(&message, node, false);
+            }
+        }
+    }
+
+    fn deliver(&mut self, message: &Message, node: usize, is_forged: bool) {
+        // Timers that are due must not look like effects of the message.
+        if self.net.hosts[node].deadline.is_some_and(|due| due <= self.net.now) {
+            self.net.give(node, Event::Tick);
+        }
+        let before = is_forged.then(|| self.net.progress(node));
+        let Some(actions) = self.net.inject(message, node) else { return };
+        let fault = actions.iter().find_map(|action| match action {
+            Action::Notify(Notice::Misbehaved { fault, .. }) => Some(*fault),
+            _ => None,
+        });
+        self.has_effect |= fault.is_none();
+        if let Some(story) = &mut self.story {
+            story.deliveries.push((message.kind(), self.net.plan.roles[node], fault));
+        }
+        if let Some(fault) = fault {
+            self.remark(|it| format!("{} penalises the neighbour: {fault:?}", it.names(&[node])));
+        }
+        if let Some(before) = before {
+            self.net.check_no_effect(message, node, &before, &actions);
+        }
+    }
+
+    fn settle(&mut self, player: usize, choice: u8) {
+        let neighbour = self.net.plan.neighbour;
+        if self.moment.needs_neighbour {
+            return;
+        }
+        self.wait(LATENCY * FINAL_HOPS);
+        let verb = ["leaves", "stays", "falls silent"][usize::from(choice % 3)];
+        self.tell(|_| {
+            format!("the neighbour {verb}, all honest nodes are linked, and a user bets")
+        });
+        match choice % 3 {
+            0 => drop(self.net.stop(neighbour)),
+            1 => {}
+            _ => self.net.host(neighbour).process = None,
+        }
+        self.net.settle(player);
+    }
+}

@@ -1,0 +1,189 @@
+//! The boundary values of each type of field, and their descriptions.
+
+use std::mem::discriminant;
+
+use super::samples::Samples;
+use crate::adversary::fields::{Edit, Kind, Value};
+
+/// The edit that takes a value of the same type from an earlier message.
+pub(super) const BORROW: u8 = 1;
+/// The edit that sets the highest number, or makes a list long.
+pub(super) const MAXIMUM: u8 = 2;
+/// The sweep tries the edits below this number. The others depend on [`Change::value`].
+pub(super) const BOUNDARIES: u8 = 10;
+const EDITS: u8 = 13;
+/// The maximum number of fields that an edit adds.
+const MAX_ADDED_FIELDS: usize = 2_048;
+
+/// An input's choice of a field and of its new value.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Change {
+    pub(super) field: u16,
+    /// Zero changes nothing.
+    pub(super) edit: u8,
+    pub(super) value: u8,
+}
+
+impl Change {
+    pub(super) fn index_in(self, message: &Value) -> usize {
+        usize::from(self.field) % message.count()
+    }
+
+    pub(super) fn apply(self, message: &mut Value, samples: &Samples) -> Option<Edit> {
+        let field = message.nth_mut(self.index_in(message))?;
+        self.edit_for(field, samples).inspect(|edit| field.apply(edit))
+    }
+
+    pub(super) fn edit_for(self, field: &Value, samples: &Samples) -> Option<Edit> {
+        let (edit, value) = (self.edit % EDITS, usize::from(self.value));
+        let is_alike = |other: &Value| {
+            other.type_name == field.type_name
+                && (other.name == field.name || !field.type_name.is_empty())
+                && discriminant(&other.kind) == discriminant(&field.kind)
+                && (&other.kind, &other.parts) != (&field.kind, &field.parts)
+        };
+        let borrowed = || samples.find(is_alike, value).cloned().map(Edit::Replace);
+        match (edit, &field.kind) {
+            (0, _) => None,
+            (_, Kind::Flag(flag)) => Some(Edit::Set((!flag).into())),
+            (BORROW, _) | (_, Kind::Group) => borrowed(),
+            (_, Kind::Option) if field.parts.is_empty() => borrowed(),
+            (_, Kind::Option) => Some(Edit::Resize(0)),
+            (_, &Kind::Number(old, bits)) => Some(of_number(old, bits, edit, value as u64)),
+            (_, &Kind::Byte(old)) => Some(of_number(old.into(), 8, edit, value as u64)),
+            (_, &Kind::Variant(old, _)) => Some(of_number(old, 5, edit, value as u64)),
+            (_, Kind::Array(_) | Kind::Bytes(_)) => Some(of_bytes(field, edit, value)),
+            (3.., Kind::List) if edit == 3 || field.parts.is_empty() => {
+                let other = samples.find(|it| is_alike(it) && !it.parts.is_empty(), value)?;
+                Some(Edit::Insert(field.parts.len(), other.parts.last()?.clone()))
+            }
+            (_, Kind::List) => of_list(&field.parts, edit, value),
+        }
+    }
+}
+
+const fn of_number(old: u64, bits: u32, edit: u8, value: u64) -> Edit {
+    let maximum = u64::MAX >> (64 - bits);
+    let new = match edit {
+        MAXIMUM => maximum,
+        3 => 0,
+        4 => old.wrapping_add(1),
+        5 => old.wrapping_sub(1),
+        // The first index outside a set of four, or the leader's next turn.
+        6 if bits <= 16 => 4,
+        6 => old.wrapping_add(4),
+        // Just outside the windows of views and nonces.
+        7 => old.wrapping_add(65),
+        8 => old.wrapping_add(1 << 20),
+        9 => maximum / 2 + 1,
+        10 => value,
+        11 => old.wrapping_add(value % 16).wrapping_sub(8),
+        _ if value < 192 => old.wrapping_add(1 << (value % 64)),
+        _ => maximum.wrapping_sub(value - 192),
+    };
+    Edit::Set(new & maximum)
+}
+
+fn of_bytes(field: &Value, edit: u8, value: usize) -> Edit {
+    let mut bytes = field.content();
+    let (length, is_fixed) = (bytes.len(), matches!(field.kind, Kind::Array(_)));
+    match edit {
+        MAXIMUM => bytes.fill(0xff),
+        3 => bytes.fill(0),
+        4 if !is_fixed => bytes.clear(),
+        5 if !is_fixed => drop(bytes.pop()),
+        6 if !is_fixed => bytes.push(b'x'),
+        7 if !is_fixed => bytes.resize(16 << 10, b'x'),
+        10 if !is_fixed => bytes.resize(value, b'x'),
+        _ if length > 0 => bytes[value % length] ^= 1 << (value / length % 8),
+        _ => {}
+    }
+    Edit::Write(bytes)
+}
+
+fn of_list(parts: &[Value], edit: u8, value: usize) -> Option<Edit> {
+    let longest = MAX_ADDED_FIELDS / parts.first()?.count();
+    let at = value % parts.len();
+    Some(match edit {
+        MAXIMUM => Edit::Resize(longest.min(64)),
+        4 => Edit::Resize(0),
+        5 => Edit::Remove(at),
+        6 => Edit::Resize(parts.len() - 1),
+        7 => Edit::Insert(at, parts[at].clone()),
+        8 => Edit::CopyOverNext(at),
+        9 => Edit::SwapWithNext(at),
+        _ => Edit::Resize(longest.min(value)),
+    })
+}
+
+/// Returns the edit that adds `count` to a number, or to the first bytes of a hash or string.
+pub(super) fn counted(field: &Value, count: u64) -> Option<Edit> {
+    match field.kind {
+        Kind::Number(old, bits) => {
+            Some(Edit::Set(old.wrapping_add(count) & u64::MAX >> (64 - bits)))
+        }
+        Kind::Byte(old) => Some(Edit::Set(u64::from(old) + count)),
+        Kind::Array(_) | Kind::Bytes(_) if field.parts.is_empty() => {
+            let mut bytes = field.content();
+            // Four bits in each byte, so that most texts stay printable.
+            for (byte, digit) in bytes.iter_mut().zip(0..8) {
+                *byte ^= (count >> (4 * digit)) as u8 & 15;
+            }
+            Some(Edit::Write(bytes))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the path of a message's field, without the wrappers that every message has.
+pub(super) fn path_of(message: &Value, index: usize) -> String {
+    const WRAPPERS: [&str; 7] =
+        ["content", "Packet", "Mesh", "Extension", "InEpoch", "agreement", "Consensus"];
+    let mut path = message.fields().swap_remove(index).path;
+    path.retain(|name| !WRAPPERS.contains(name));
+    if path.is_empty() { "content".into() } else { path.join(".") }
+}
+
+/// Describes an edit to a field of the unchanged `message`.
+pub(super) fn describe(message: &Value, index: usize, edit: &Edit) -> String {
+    let old = message.fields()[index].value;
+    let mut new = old.clone();
+    new.apply(edit);
+    let change = match edit {
+        Edit::Remove(at) => format!("entry {at} of {} removed", old.parts.len()),
+        Edit::Insert(at, part) => format!("{} inserted at {at}", summary(part)),
+        Edit::CopyOverNext(at) => format!("entry {at} copied over the next"),
+        Edit::SwapWithNext(at) => format!("entry {at} swapped with the next"),
+        Edit::Set(index) if matches!(old.kind, Kind::Variant(..)) => {
+            format!("{} → variant {index}", summary(old))
+        }
+        Edit::Replace(_) => format!("{} → {} from another message", summary(old), summary(&new)),
+        Edit::Set(_) | Edit::Write(_) | Edit::Resize(_) => {
+            format!("{} → {}", summary(old), summary(&new))
+        }
+    };
+    format!("{}: {change}", path_of(message, index))
+}
+
+fn summary(value: &Value) -> String {
+    let parts = || value.parts.iter().take(2).map(summary).collect::<Vec<_>>().join(", ");
+    let text = match &value.kind {
+        Kind::Number(number, _) => number.to_string(),
+        Kind::Flag(flag) => flag.to_string(),
+        Kind::Byte(byte) => byte.to_string(),
+        Kind::Array(_) | Kind::Bytes(_) => {
+            let bytes = value.content();
+            let digits: Vec<_> = bytes.iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+            format!("{}… ({} bytes)", digits.concat(), bytes.len())
+        }
+        Kind::Option if value.parts.is_empty() => "none".into(),
+        Kind::Option => parts(),
+        Kind::List => format!("a list of {}", value.parts.len()),
+        Kind::Variant(_, name) if value.parts.is_empty() => (*name).into(),
+        Kind::Variant(_, name) => format!("{name}({})", parts()),
+        Kind::Group => format!("{}({})", value.type_name, parts()),
+    };
+    text.char_indices()
+        .nth(72)
+        .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}

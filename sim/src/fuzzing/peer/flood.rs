@@ -1,0 +1,135 @@
+//! Floods a copy of a node, and measures its memory. Its disk and its other peers stand still, so
+//! that the chain does not grow.
+
+use std::time::Duration;
+
+use bitcraps_protocol::event::{Action, Direction, Event, LinkId, LinkKind};
+use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
+use bitcraps_protocol::node::tap::Message;
+use bitcraps_protocol::node::{LightEvent, LightOutput};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::session::{LocalIdentity, Outcome, Session};
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::Hash;
+use bytes::Bytes;
+
+use super::host::Process;
+use super::net::{MTU, Net, endpoint};
+use crate::checks::memory::{bytes_of, check_flood};
+
+/// The lengths of the shortest and the longest flood. Every limit must be reached within a tenth of
+/// the longest.
+const LENGTHS: (u64, u64) = (20, 200_000);
+/// Within the rate limits of a link.
+const INTERVAL: Duration = Duration::from_micros(250);
+
+/// The links on which the messages of a flood arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    OneLink,
+    NewLinks,
+    NewIdentities,
+}
+
+struct Flooded {
+    process: Process,
+    now: Time,
+    /// The flooder's link, while it is open.
+    link: Option<LinkId>,
+}
+
+impl Origin {
+    pub(super) const ALL: [Self; 3] = [Self::OneLink, Self::NewLinks, Self::NewIdentities];
+
+    pub(super) const fn description(self) -> &'static str {
+        match self {
+            Self::OneLink => "",
+            Self::NewLinks => ", each on a new link",
+            Self::NewIdentities => ", each from a new identity",
+        }
+    }
+}
+
+impl Net {
+    /// Checks that a flood of `message(0)`, `message(1)`, … takes a limited amount of memory.
+    pub(super) fn flood(
+        &self,
+        node: usize,
+        origin: Origin,
+        message: impl Fn(u64) -> Option<Message>,
+    ) {
+        let (Some(process), plan) = (&self.hosts[node].process, &self.plan) else { return };
+        let (network, bits) = (plan.genesis.network(), plan.genesis.proof_of_work_bits);
+        let held_after = |length| {
+            let link = self.link(node, plan.neighbour);
+            let mut flooded = Flooded { process: process.clone(), now: self.now, link };
+            let mut from = plan.addresses[plan.neighbour];
+            for count in 0..length {
+                flooded.now = flooded.now + INTERVAL;
+                if origin == Origin::NewIdentities {
+                    let peer = PeerId(Hash::of("bitcraps-sim 2027 flooder", &count).0);
+                    from = Address { peer, proof: ProofOfWork::mine(peer, bits) };
+                }
+                if origin != Origin::OneLink {
+                    let identity = LocalIdentity::in_the_clear(from, network, bits);
+                    flooded.reconnect(LinkId((1 << 20) + count), plan.neighbour, &identity);
+                }
+                let Some(link) = flooded.link else { break };
+                if let Some(frame) =
+                    message(count).and_then(|it| self.tap.write(&it, from.peer, plan.peer(node)))
+                {
+                    flooded.give(Event::Received { link, frame });
+                }
+            }
+            bytes_of(flooded.process)
+        };
+        if let Err((check, message)) = check_flood(LENGTHS, held_after) {
+            self.fail(check, node, &message);
+        }
+    }
+}
+
+impl Flooded {
+    fn reconnect(&mut self, link: LinkId, from: usize, identity: &LocalIdentity) -> Option<()> {
+        if let Some(link) = self.link.replace(link) {
+            self.give(Event::LinkDown { link });
+        }
+        let (kind, direction) = (LinkKind::Stream, Direction::Inbound);
+        self.give(Event::LinkUp { link, kind, mtu: MTU, direction, endpoint: endpoint(from) });
+        let (mut session, frame) = Session::initiate(identity, Rng::new([0; 32]), MTU, kind);
+        let reply = self.give(Event::Received { link: self.link?, frame })?;
+        if let Outcome::Reply(frame) = session.handle(&reply).ok()?.into_iter().next()? {
+            self.give(Event::Received { link: self.link?, frame });
+        }
+        Some(())
+    }
+
+    /// Passes an event, and takes all outputs. Returns the first frame to the flooder.
+    fn give(&mut self, event: Event) -> Option<Bytes> {
+        let (mut events, mut reply) = (vec![event], None);
+        while let Some(event) = events.pop() {
+            self.process.handle(self.now, event);
+            self.process.run_jobs(self.now);
+            while let Some(output) = self.process.poll() {
+                let LightEvent::Output(LightOutput::Action(action)) = output else { continue };
+                match action {
+                    Action::Send { link, frame } => {
+                        reply = reply.or((Some(link) == self.link).then_some(frame));
+                        events.push(Event::Sent { link });
+                    }
+                    Action::Close { link, .. } => drop(self.link.take_if(|own| *own == link)),
+                    Action::Load { key } => events.push(Event::Loaded { key, bytes: None }),
+                    _ => {}
+                }
+            }
+        }
+        match &mut self.process {
+            Process::Full(node) => {
+                while node.observation().is_some() || node.poll_diagnostic().is_some() {}
+            }
+            Process::Light(node) => while node.poll_update().is_some() {},
+            Process::Relay(_) => {}
+        }
+        reply
+    }
+}

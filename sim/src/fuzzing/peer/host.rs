@@ -1,0 +1,225 @@
+//! One machine: its process, its disk and its user's open requests.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::{Command, CommandId, Event, Position, Record};
+use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId};
+use bitcraps_protocol::journal::Beginnings;
+use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::light::Query;
+use bitcraps_protocol::node::{
+    Config, JournalState, LightEvent, LightNode, LightOutput, LightSetup, Node, Relay, RelaySetup,
+    RequestId, Setup, StartError, Status, SubmissionId,
+};
+use bitcraps_protocol::simulation::Simulation;
+use bitcraps_protocol::time::Time;
+use bytes::Bytes;
+
+use super::kinds::Role;
+
+/// The constants of a network.
+#[derive(Debug)]
+pub(super) struct Plan {
+    pub(super) genesis: Genesis,
+    pub(super) network: NetworkId,
+    pub(super) roles: Vec<Role>,
+    pub(super) keypairs: Vec<Keypair>,
+    pub(super) addresses: Vec<Address>,
+    /// The hostile node.
+    pub(super) neighbour: usize,
+    /// Its key pair, whose signatures enter the cache of verified ones.
+    pub(super) signer: Keypair,
+    pub(super) config: Config,
+    pub(super) simulation: Simulation,
+    pub(super) offloads: bool,
+    /// Whether a script generates the dice key in the neighbour's name.
+    pub(super) has_faulty_dealer: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Process {
+    Full(Box<Node>),
+    Light(Box<LightNode>),
+    Relay(Box<Relay>),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Host {
+    pub(super) process: Option<Process>,
+    pub(super) deadline: Option<Time>,
+    /// The number of starts.
+    pub(super) life: u8,
+    /// All records, of which the first `durable` survive a crash.
+    pub(super) journal: Vec<Record>,
+    pub(super) durable: usize,
+    pub(super) journal_state: JournalState,
+    pub(super) keys: StoredKeys,
+    pub(super) saved_headers: Option<Bytes>,
+    pub(super) user: User,
+}
+
+/// The requests to the current process that have no result yet.
+#[derive(Clone, Debug, Default)]
+pub(super) struct User {
+    pub(super) submissions: BTreeMap<SubmissionId, Command>,
+    pub(super) commands: BTreeSet<CommandId>,
+    pub(super) queries: BTreeMap<RequestId, Query>,
+}
+
+impl Plan {
+    pub(super) fn peer(&self, node: usize) -> PeerId {
+        self.addresses[node].peer
+    }
+
+    pub(super) fn node_of(&self, peer: PeerId) -> Option<usize> {
+        self.addresses.iter().position(|it| it.peer == peer)
+    }
+
+    pub(super) fn name(&self, node: usize) -> String {
+        let hostile = if node == self.neighbour { "hostile " } else { "" };
+        format!("{hostile}{} {node}", self.roles[node].name())
+    }
+
+    pub(super) fn honest(&self) -> impl Iterator<Item = usize> + use<> {
+        let neighbour = self.neighbour;
+        (0..self.roles.len()).filter(move |node| *node != neighbour)
+    }
+
+    /// Whether two nodes have a use for a link.
+    pub(super) fn may_link(&self, one: usize, other: usize) -> bool {
+        one != other && (self.roles[one].is_full() || self.roles[other].is_full())
+    }
+}
+
+impl User {
+    pub(super) fn is_idle(&self) -> bool {
+        self.submissions.is_empty() && self.commands.is_empty() && self.queries.is_empty()
+    }
+}
+
+impl Host {
+    pub(super) fn new(keys: StoredKeys) -> Self {
+        Self {
+            process: None,
+            deadline: None,
+            life: 0,
+            journal: Vec::new(),
+            durable: 0,
+            journal_state: JournalState::Known,
+            keys,
+            saved_headers: None,
+            user: User::default(),
+        }
+    }
+
+    /// Starts a process from the disk. Returns the position of the first record that it has read.
+    pub(super) fn start(
+        &mut self,
+        plan: &Plan,
+        node: usize,
+        now: Time,
+    ) -> Result<usize, StartError> {
+        self.life += 1;
+        let mut seed = [node as u8; 32];
+        seed[0] = self.life;
+        let (genesis, keypair) = (plan.genesis.clone(), plan.keypairs[node].clone());
+        let (proof, keys) = (plan.addresses[node].proof, self.keys.clone());
+        let (mesh, is_honest) = (plan.config.mesh.clone(), node != plan.neighbour);
+        let simulation = Simulation {
+            observed: is_honest,
+            overheard: is_honest,
+            makes_no_key: plan.has_faulty_dealer && !is_honest,
+            ..plan.simulation.clone()
+        };
+        let mut checkpoints = Beginnings::default();
+        for (position, record) in (0..).map(Position).zip(&self.journal) {
+            checkpoints.note(position, record.label);
+        }
+        let begins = checkpoints.newest().unwrap_or_default();
+        self.process = Some(match plan.roles[node] {
+            Role::Validator | Role::Full => {
+                let (config, past) = (plan.config.clone(), self.journal_state);
+                let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
+                let records = self.journal[begins.0 as usize..].to_vec();
+                let mut node = Node::simulated(setup, &simulation, now, records)?;
+                node.begin_with_newest_rules();
+                node.enable_diagnostics();
+                if plan.offloads {
+                    node.enable_offloading();
+                }
+                Process::Full(Box::new(node))
+            }
+            Role::Light => {
+                let kept = self.saved_headers.clone();
+                let setup = LightSetup { genesis, keypair, proof, seed, mesh, kept, keys };
+                let mut node = LightNode::simulated(setup, &simulation, now);
+                node.request_directories();
+                Process::Light(Box::new(node))
+            }
+            Role::Relay => {
+                let (network, work_bits) = (genesis.network(), genesis.proof_of_work_bits);
+                let setup = RelaySetup { network, work_bits, keypair, proof, seed, mesh };
+                Process::Relay(Box::new(Relay::simulated(setup, &simulation, now)))
+            }
+        });
+        Ok(begins.0 as usize)
+    }
+
+    pub(super) fn node(&self) -> Option<&Node> {
+        if let Some(Process::Full(node)) = &self.process { Some(node) } else { None }
+    }
+
+    pub(super) fn light(&self) -> Option<&LightNode> {
+        if let Some(Process::Light(node)) = &self.process { Some(node) } else { None }
+    }
+}
+
+/// Calls a method that all kinds of node have.
+macro_rules! any {
+    ($process:expr, $node:ident => $call:expr) => {
+        match $process {
+            Process::Full($node) => $call,
+            Process::Light($node) => $call,
+            Process::Relay($node) => $call,
+        }
+    };
+}
+
+impl Process {
+    pub(super) fn handle(&mut self, now: Time, event: Event) {
+        any!(self, node => node.handle(now, event));
+    }
+
+    pub(super) fn deadline(&self) -> Option<Time> {
+        any!(self, node => node.deadline())
+    }
+
+    pub(super) fn status(&self) -> Status {
+        any!(self, node => node.status())
+    }
+
+    /// Takes over the penalties and bans of the previous process, as a driver does.
+    pub(super) fn recall_faults(&mut self, now: Time, previous: &Self) {
+        let faults = any!(previous, node => node.faults());
+        let recalled = any!(self, node => node.recall_faults(now, &faults, Default::default()));
+        recalled.expect("saved faults can be read");
+    }
+
+    pub(super) fn poll(&mut self) -> Option<LightEvent> {
+        match self {
+            Self::Full(node) => node.poll().map(LightOutput::Action).map(LightEvent::Output),
+            Self::Light(node) => node.poll_event(),
+            Self::Relay(node) => node.poll_output().map(LightEvent::Output),
+        }
+    }
+
+    /// Runs the offloaded jobs, newest first.
+    pub(super) fn run_jobs(&mut self, now: Time) {
+        let Self::Full(node) = self else { return };
+        let next = || node.poll_signature_job().or_else(|| node.poll_snapshot_job());
+        for job in Vec::from_iter(std::iter::from_fn(next)).into_iter().rev() {
+            node.finish_job(now, job.run(&mut Default::default()));
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! The fuzz target `peer`: honest nodes, and one hostile neighbour (`fuzz/README.md`).
+//!
+//! The scripts in `situations` play once. At each *moment* at which the neighbour's node sends a new
+//! form of message, `stage` keeps a copy of the network. An `input` chooses a moment, and `attack`
+//! executes its steps on a copy of that: `edits` changes a field, and `forge` signs the result.
+//! `watch`, `inject`, `flood` and `settle` have the checks.
+
+mod attack;
+mod edits;
+mod flood;
+mod forge;
+mod host;
+mod inject;
+mod input;
+mod kinds;
+mod net;
+mod play;
+mod samples;
+mod settle;
+mod situations;
+mod stage;
+mod sweep;
+mod watch;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::LazyLock;
+
+use bitcraps_protocol::fuzzing::Target;
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::Flaws;
+use bitcraps_protocol::wire::Hash;
+
+use attack::Story;
+use input::{Input, Step};
+use situations::SITUATIONS;
+use stage::{Moment, Situation};
+
+/// The target. Its seeds deliver the held message of each moment.
+pub const TARGET: Target = Target { name: "peer", body: run, seeds };
+
+static MOMENTS: LazyLock<Result<Moments, String>> =
+    LazyLock::new(|| Moments::prepare(&SITUATIONS, Flaws::default()));
+
+/// The moments of each situation.
+struct Moments(Vec<Vec<Moment>>);
+
+/// Runs an input. If it breaks a rule, panics with its [`story`].
+pub fn run(bytes: &[u8]) {
+    assert!(moments().failure(&Input::decode(bytes), None).is_none(), "{}", story(bytes));
+}
+
+/// Runs an input, and describes its situation, its steps and the rule that it breaks.
+pub fn story(bytes: &[u8]) -> String {
+    MOMENTS.as_ref().map_or_else(String::clone, |it| it.story(&Input::decode(bytes)))
+}
+
+/// Returns the simplest input that it finds to break the same rule, or `None` if this one passes.
+pub fn shrink(bytes: &[u8]) -> Option<Vec<u8>> {
+    let Ok(moments) = &*MOMENTS else { return Some(Vec::new()) };
+    Some(moments.shrink(Input::decode(bytes))?.encode())
+}
+
+/// Returns an input that differs in one step or in its moment. With `is_alone`, only one node runs.
+pub fn mutate(bytes: &[u8], seed: u32, is_alone: bool) -> Vec<u8> {
+    let mut input = Input::decode(bytes);
+    input.mutate(&mut Rng::new(Hash::of("bitcraps-sim 2027 mutation", &seed).0));
+    input.is_alone |= is_alone;
+    input.encode()
+}
+
+/// Returns the inputs that try the boundary values of every field of every message.
+pub fn sweep() -> Vec<Vec<u8>> {
+    moments().sweep(1).iter().map(Input::encode).collect()
+}
+
+fn seeds() -> Vec<Vec<u8>> {
+    let seed = |(start, _)| Input { steps: vec![Step::default()], ..start }.encode();
+    moments().starts().map(seed).collect()
+}
+
+fn moments() -> &'static Moments {
+    MOMENTS.as_ref().unwrap_or_else(|failure| panic!("{failure}"))
+}
+
+/// Returns the result of `body`, or the message of its panic.
+fn caught<T>(body: impl FnOnce() -> T) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(body)).map_err(|panic| {
+        let text = || panic.downcast_ref::<&str>().map(|it| (*it).to_owned());
+        let message = || panic.downcast_ref::<String>().cloned().or_else(text).unwrap_or_default();
+        panic
+            .downcast_ref::<watch::Broken>()
+            .map_or_else(|| format!("panic: {}", message()), |it| it.0.clone())
+    })
+}
+
+impl Moments {
+    fn prepare(situations: &[Situation], flaws: Flaws) -> Result<Self, String> {
+        let (mut stages, mut failures) = (Vec::new(), String::new());
+        for situation in situations {
+            match caught(|| situation.play(flaws)) {
+                Ok(stage) => stages.push(stage),
+                Err(rule) => {
+                    failures += &format!("\nsituation: {}\nbroken rule: {rule}", situation.name)
+                }
+            }
+        }
+        if !failures.is_empty() {
+            return Err(format!(
+                "the empty input fails, while its situation is prepared{failures}"
+            ));
+        }
+        let exported = Vec::from_iter(stages.iter().map(|stage| stage.samples.exported()));
+        for (index, stage) in stages.iter_mut().enumerate() {
+            for other in exported[..index].iter().chain(&exported[index + 1..]) {
+                stage.moments.iter_mut().for_each(|moment| moment.samples.complete_from(other));
+            }
+        }
+        Ok(Self(stages.into_iter().map(|stage| stage.moments).collect()))
+    }
+
+    fn start_of(&self, input: &Input) -> &Moment {
+        let all = &self.0[usize::from(input.situation) % self.0.len()];
+        let (kind, nth) = (kinds::name_of(input.kind), usize::from(input.nth));
+        let mut of_kind = all.iter().filter(|it| it.held.message.kind() == kind);
+        let chosen = nth.checked_rem(of_kind.clone().count()).and_then(|nth| of_kind.nth(nth));
+        chosen.unwrap_or(&all[nth % all.len()])
+    }
+
+    /// Runs an input, and returns the rule that it breaks.
+    fn failure(&self, input: &Input, story: Option<&mut Story>) -> Option<String> {
+        caught(|| attack::run(self.start_of(input), input, story)).err()
+    }
+
+    fn story(&self, input: &Input) -> String {
+        let mut story = Story::default();
+        let failure = self.failure(input, Some(&mut story));
+        let mut lines =
+            Vec::from_iter(story.lines.iter().enumerate().map(|(number, line)| match number {
+                0 => format!("situation: {line}"),
+                _ => format!("{number:3}. {line}"),
+            }));
+        lines.push(
+            failure.map_or_else(|| "no rule is broken".into(), |it| format!("broken rule: {it}")),
+        );
+        lines.join("\n")
+    }
+
+    fn shrink(&self, mut input: Input) -> Option<Input> {
+        let rule = |input: &Input| {
+            let failure = self.failure(input, None)?;
+            Some(String::from_iter(failure.chars().filter(|it| it.is_alphabetic()).take(32)))
+        };
+        let broken = rule(&input)?;
+        while let Some(simpler) =
+            input.simplifications().into_iter().find(|it| rule(it).as_ref() == Some(&broken))
+        {
+            input = simpler;
+        }
+        Some(input)
+    }
+}

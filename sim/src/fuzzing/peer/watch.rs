@@ -1,0 +1,373 @@
+//! Passes what honest nodes do to the simulator's [`Checks`], and checks what light nodes and chat
+//! tell their users.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hint::black_box;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bitcraps_protocol::block::{BlockHash, Header, Height};
+use bitcraps_protocol::chain::{State, TableId};
+use bitcraps_protocol::chat::{Line, Room};
+use bitcraps_protocol::craps::{Dice, Round};
+use bitcraps_protocol::event::{Command, CommandId, Label, Notice, Record};
+use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{LightEvent, LightOutput};
+use bitcraps_protocol::simulation::Observation;
+use bitcraps_protocol::testing::START_MS;
+use bitcraps_protocol::time::Time;
+
+use super::host::{Plan, Process};
+use super::net::Net;
+use crate::checks::{Check, Checks, Heard};
+use crate::plan::Roles;
+
+/// The payload with which a failed check unwinds.
+pub(super) struct Broken(pub(super) String);
+
+/// The facts that the checks have collected.
+#[derive(Clone, Debug)]
+pub(super) struct Watch {
+    checks: Checks,
+    /// Whether the validators have gone back in time, so that there may be several chains.
+    pub(super) has_branches: bool,
+    /// The blocks that any full node has finalized, with their states if known. The neighbour's
+    /// node counts, because only its messages are forged.
+    blocks: BTreeMap<BlockHash, Option<State>>,
+    dice: Vec<(TableId, Round, Dice)>,
+    /// The last header of each node that has been checked.
+    tips: BTreeMap<usize, Header>,
+    /// The lines of honest users, with their authors and rooms. No two have the same words.
+    pub(super) lines: BTreeMap<String, (usize, Room)>,
+    letters: BTreeMap<CommandId, String>,
+    /// The lines that each node has shown, by its life.
+    shown: BTreeSet<(usize, String, u8)>,
+    /// The number of key rotations that honest operators have proposed or approved.
+    rotations: u32,
+}
+
+impl Watch {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let roles = Roles { byzantine: [plan.neighbour].into(), ..Roles::default() };
+        let signatures = plan.simulation.signatures.clone();
+        let mut checks = Checks::passive(&roles, &plan.genesis, signatures, &plan.keypairs);
+        checks.wall_clock(Time::ZERO, START_MS);
+        Self {
+            checks,
+            has_branches: false,
+            blocks: BTreeMap::new(),
+            dice: Vec::new(),
+            tips: BTreeMap::new(),
+            lines: BTreeMap::new(),
+            letters: BTreeMap::new(),
+            shown: BTreeSet::new(),
+            rotations: 0,
+        }
+    }
+}
+
+impl Net {
+    /// Ends the input. The caller of the input adds its steps to the message.
+    pub(super) fn fail(&self, check: Check, node: usize, message: &str) -> ! {
+        let message = format!("{check} at {}: {message}", self.plan.name(node));
+        std::panic::resume_unwind(Box::new(Broken(message)))
+    }
+
+    pub(super) fn watch(&mut self) -> &mut Watch {
+        Arc::make_mut(&mut self.watch)
+    }
+
+    /// Reports something about an honest node to the checks that assume one chain.
+    pub(super) fn check(&mut self, node: usize, report: impl FnOnce(&mut Checks, Time)) {
+        if node == self.plan.neighbour || self.watch.has_branches {
+            return;
+        }
+        let now = self.now;
+        report(&mut self.watch().checks, now);
+        if let Some(violation) = self.watch().checks.violation() {
+            self.fail(
+                violation.check,
+                violation.place.map_or(node, usize::from),
+                &violation.message,
+            );
+        }
+    }
+
+    fn require(&self, holds: bool, check: Check, node: usize, message: impl FnOnce() -> String) {
+        if !holds && node != self.plan.neighbour {
+            self.fail(check, node, &message());
+        }
+    }
+
+    pub(super) fn check_start(&mut self, node: usize, first_record: usize) {
+        let host = self.hosts[node].clone();
+        let height = host.node().map_or(Height(0), |it| it.header().height);
+        let ended = host.journal.iter().rev().find_map(|it| match Entry::from_bytes(&it.bytes) {
+            Ok(Entry::Ended(ended) | Entry::BaseInEpoch { ended, .. }) => {
+                Some(Epoch(ended.end.block.header.epoch.0 + 1))
+            }
+            _ => None,
+        });
+        let epoch = host.node().map(|it| it.validators().1.epoch).min(ended).unwrap_or_default();
+        self.watch().tips.remove(&node);
+        self.check(node, |checks, _| {
+            checks.restarted(node, height, first_record > 0);
+            checks.began_in(node, epoch);
+        });
+    }
+
+    pub(super) fn check_record(&mut self, node: usize, record: &Record) {
+        self.check(node, |checks, now| {
+            checks.written(
+                now,
+                node,
+                &Entry::from_bytes(&record.bytes).expect("a record can be read"),
+            );
+            if let Label::Base { height, follows: false } = record.label {
+                checks.fetched(node, height);
+            }
+        });
+    }
+
+    pub(super) fn check_durable(&mut self, node: usize, positions: Range<usize>) {
+        const VOTE_BYTES: usize = 160;
+        for position in positions {
+            let bytes = &self.hosts[node].journal[position].bytes;
+            if bytes.len() <= VOTE_BYTES
+                && let Ok(Entry::Vote(vote)) = Entry::from_bytes(bytes)
+            {
+                self.check(node, |checks, now| checks.promised(now, node, vote));
+            }
+        }
+    }
+
+    /// Checks a node after an event.
+    pub(super) fn check_node(&mut self, node: usize) {
+        let is_ahead = self.hosts[node].deadline.is_none_or(|due| due > self.now);
+        self.require(is_ahead, Check::Deadline, node, || "its deadline has passed".into());
+        while let Some(Process::Light(light)) = &mut self.host(node).process
+            && let Some((query, proven)) = light.poll_update()
+        {
+            self.check_proven(node, query, &proven);
+        }
+        while let Some(Process::Full(full)) = &mut self.host(node).process
+            && full.has_reports()
+        {
+            black_box(full.poll_diagnostic().map(|it| it.to_string()));
+            match full.observation() {
+                Some(Observation::Share { view, with, .. }) => {
+                    let is_pending = full.state().meta().pending.iter().any(|it| it.view == view);
+                    self.check(node, |checks, now| {
+                        if is_pending {
+                            checks.rolls_in_state(node, view);
+                        }
+                        checks.shared(now, node, view, with);
+                    });
+                }
+                Some(Observation::Heard { vote, justification, window }) => {
+                    let heard = Heard { vote, justification, window };
+                    self.check(node, |checks, now| checks.heard(now, node, heard));
+                }
+                _ => {}
+            }
+        }
+        if self.tip(node) != self.watch.tips.get(&node) {
+            self.check_tip(node);
+        }
+    }
+
+    pub(super) fn tip(&self, node: usize) -> Option<&Header> {
+        let host = &self.hosts[node];
+        host.node().map(|it| it.header()).or_else(|| host.light()?.follower().tip())
+    }
+
+    fn check_tip(&mut self, node: usize) {
+        let (Some(&tip), host) = (self.tip(node), self.hosts[node].clone()) else { return };
+        let before = self.watch().tips.insert(node, tip).map_or(Height(0), |it| it.height);
+        let is_forward = tip.height >= before || self.watch.has_branches;
+        self.require(is_forward, Check::Agreement, node, || format!("it goes back to {tip:?}"));
+        if let Some(light) = host.light() {
+            let heights = (before.min(tip.height).0..=tip.height.0).rev().map(Height);
+            for header in heights.map_while(|height| light.follower().header(height)) {
+                self.state_of(node, header);
+            }
+        } else if let Some(full) = host.node().filter(|_| tip.height > Height(0)) {
+            self.watch().blocks.insert(tip.hash(), Some(full.state().clone()));
+            self.check(node, |checks, now| {
+                checks.came_to_rest(now, node);
+                checks.state(now, node, tip.height, full.state());
+            });
+            let is_conserved = !self.watch.has_branches || full.state().conserved();
+            self.require(is_conserved, Check::Conservation, node, || {
+                "the chips do not add up".into()
+            });
+            let failure = full.last_build_failure();
+            self.require(failure.is_none(), Check::Liveness, node, || format!("{failure:?}"));
+        }
+    }
+
+    /// Checks a header that a light node has accepted, and returns its state if that is known.
+    fn state_of(&self, node: usize, header: &Header) -> Option<&State> {
+        let state = self.watch.blocks.get(&header.hash());
+        self.require(state.is_some(), Check::Agreement, node, || {
+            format!(
+                "it believes a header of height {} that no full node has finalized",
+                header.height
+            )
+        });
+        state?.as_ref()
+    }
+
+    fn check_proven(&self, node: usize, query: Query, proven: &Proven) {
+        let is_true = match (query, proven) {
+            (Query::Headers, Proven::Headers(header)) => {
+                self.watch.blocks.contains_key(&header.hash())
+            }
+            (Query::Entry(key), Proven::Entry(header, entry)) => {
+                let has_entry =
+                    |it: &State| it.prove(&key).map(|(real, _)| real) == entry.as_deref();
+                self.state_of(node, header).is_none_or(has_entry)
+            }
+            (Query::Receipt { table, round, player }, Proven::Receipt(receipt, proven)) => {
+                let has_table = |it: &State| it.table(table) == Some(&receipt.table);
+                self.state_of(node, &proven.header).is_none_or(has_table)
+                    && (proven.table, proven.round) == (table, round)
+                    && (player.is_none() || proven.player == player)
+                    && self.watch.dice.contains(&(table, round, proven.settlement.dice))
+            }
+            _ => false,
+        };
+        self.require(is_true, Check::Client, node, || {
+            format!("its answer to {query:?} is false: {:.400}", format!("{proven:?}"))
+        });
+    }
+
+    /// Records a command that a node has accepted.
+    pub(super) fn accepted(&mut self, node: usize, id: CommandId, command: &Command) {
+        self.check(node, |checks, now| checks.submitted(now, node, id, command));
+        match command {
+            Command::Operate(_) => drop(self.host(node).user.commands.insert(id)),
+            Command::Say { room: Room::Peer(_), words } => {
+                self.watch().letters.insert(id, words.to_string());
+            }
+            Command::Rotate { .. } | Command::Endorse { .. } if node != self.plan.neighbour => {
+                self.watch().rotations += 1;
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn check_light_event(&mut self, node: usize, event: LightEvent) {
+        let host = self.host(node);
+        match event {
+            LightEvent::Output(LightOutput::Keep(bytes)) => host.saved_headers = Some(bytes),
+            LightEvent::Output(LightOutput::Answer { question, answer }) => {
+                let query = host.user.queries.remove(&question).expect("a query has one answer");
+                answer.iter().for_each(|proven| self.check_proven(node, query, proven));
+            }
+            LightEvent::Output(LightOutput::Submitted { submission, answer }) => {
+                let command = host.user.submissions.remove(&submission);
+                let command = command.expect("a submission has one answer");
+                answer.into_iter().for_each(|id| self.accepted(node, id, &command));
+            }
+            LightEvent::Refused { submission, id, is_confirmed, .. } => {
+                host.user.commands.remove(&id);
+                let command = submission.and_then(|it| host.user.submissions.remove(&it));
+                // An equal operation that is queued can become the same transaction.
+                let is_unique =
+                    host.user.submissions.values().all(|it| Some(it) != command.as_ref());
+                if let Some(Command::Operate(operation)) =
+                    command.filter(|_| is_confirmed && is_unique)
+                {
+                    self.check(node, |checks, now| checks.refused(now, node, id, &operation));
+                }
+            }
+            LightEvent::Resolved(notice) => self.check_notice(node, &notice),
+            other => panic!("the target does not know {other:?}"),
+        }
+    }
+
+    pub(super) fn check_notice(&mut self, node: usize, notice: &Notice) {
+        let (plan, is_full) = (self.plan.clone(), self.plan.roles[node].is_full());
+        let is_honest = |peer| plan.node_of(peer).is_some_and(|it| it != plan.neighbour);
+        let (holds, check) = match *notice {
+            Notice::Finalized { height, view, hash, .. } if is_full => {
+                self.watch().blocks.entry(hash).or_default();
+                return self.check(node, |checks, now| {
+                    checks.notified(now, node, notice);
+                    checks.finalized(now, node, height, view, hash);
+                });
+            }
+            Notice::Finalized { hash, .. } => {
+                (self.watch.blocks.contains_key(&hash), Check::Agreement)
+            }
+            Notice::Rolled { table, round, dice, .. } | Notice::Settled { table, round, dice } => {
+                if is_full {
+                    self.watch().dice.push((table, round, dice));
+                    self.check(node, |checks, now| checks.notified(now, node, notice));
+                }
+                (self.watch.dice.contains(&(table, round, dice)), Check::Dice)
+            }
+            Notice::Done { id, .. } | Notice::Failed { id, .. } => {
+                self.host(node).user.commands.remove(&id);
+                self.check(node, |checks, now| checks.notified(now, node, notice));
+                let highest =
+                    self.watch.tips.values().chain(self.tip(node)).map(|it| it.height).max();
+                let is_early =
+                    matches!(notice, Notice::Done { height, .. } if Some(*height) > highest);
+                (!is_early, Check::Client)
+            }
+            Notice::Evidence { validator, what } => {
+                return self.check(node, |checks, now| checks.accused(now, node, validator, what));
+            }
+            Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => {
+                (!peer.is_some_and(is_honest), Check::Blame)
+            }
+            Notice::Halted { .. } => (false, Check::Halted),
+            Notice::LeftOut => (false, Check::Exclusion),
+            Notice::KeyChanged { version } => (version <= self.watch.rotations, Check::Exclusion),
+            Notice::Said { room, ref line } if is_honest(line.from) => {
+                (self.is_new_line(node, room, line), Check::Client)
+            }
+            Notice::Said { ref line, .. } => (plan.node_of(line.from).is_some(), Check::Signature),
+            Notice::Delivered { id, to }
+                if is_honest(to) && self.watch.letters.contains_key(&id) =>
+            {
+                let Watch { shown, letters, lines, .. } = &*self.watch;
+                let has_arrived = shown
+                    .iter()
+                    .any(|(at, words, _)| plan.peer(*at) == to && *words == letters[&id]);
+                (has_arrived || !lines.contains_key(&letters[&id]), Check::Client)
+            }
+            _ => return,
+        };
+        self.require(holds, check, node, || format!("it reports {notice:?}"));
+    }
+
+    /// Whether a line is one that its author has written for this reader, who has not seen it yet.
+    fn is_new_line(&mut self, node: usize, room: Room, line: &Line) -> bool {
+        let words = line.words.to_string();
+        let is_real = self.watch.lines.get(&words).is_some_and(|&(author, written)| {
+            let expected = match room {
+                Room::Peer(_) if author != node => Room::Peer(self.plan.peer(node)),
+                _ => room,
+            };
+            self.plan.peer(author) == line.from && written == expected
+        });
+        let life = self.hosts[node].life;
+        is_real && self.watch().shown.insert((node, words, life))
+    }
+
+    /// Asks a node for everything that its operator can see. None of that may panic.
+    pub(super) fn inspect(&self, node: usize) {
+        black_box(self.hosts[node].process.as_ref().map(Process::status));
+        if let Some(full) = self.hosts[node].node() {
+            black_box(full.stall(self.now).map(|it| it.to_string()));
+            black_box(full.dice_wait(self.now).map(|it| it.to_string()));
+            black_box(Vec::from_iter(full.skipped_leaders().iter().map(ToString::to_string)));
+            black_box((full.standing(), full.validator_endpoints(), full.awaits_lost_blocks()));
+        }
+    }
+}
