@@ -1,6 +1,8 @@
 //! The list of all fuzz targets. Their bodies are in the `fuzzing` modules of the crates that they
 //! test.
 
+mod explained;
+
 use bitcraps_protocol::fuzzing::{SIGNATURES, TARGETS, Target};
 
 /// Returns all targets.

@@ -195,13 +195,16 @@ pub(crate) fn execute(
     with_isolated: bool,
     threads: usize,
 ) -> RunOutcome {
-    let mut outcome = execute_alone(config, listed, watch, extensions, with_isolated, threads);
+    let tests = if with_isolated { SideTests::All } else { SideTests::Differential };
+    let mut outcome = execute_alone(config, listed, watch, extensions, tests, threads);
     let report = &mut outcome.report;
     let is_due = with_isolated && listed.is_none() && report.violation.is_none();
     let Some(calm) = config.calm_run().filter(|_| is_due && report.is_drawn()) else {
         return outcome;
     };
-    let run = |watch| execute_alone(&calm, None, watch, &Extensions::default(), false, 1);
+    let run = |watch| {
+        execute_alone(&calm, None, watch, &Extensions::default(), SideTests::Differential, 1)
+    };
     let measured = run(Watch::default()).report;
     if measured.violation.is_some() {
         return run(watch);
@@ -214,12 +217,22 @@ pub(crate) fn execute(
     outcome
 }
 
-fn execute_alone(
+/// The tests that a run makes outside its network. They do not affect the digest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SideTests {
+    None,
+    Differential,
+    /// The differential and the [`isolated`] tests.
+    All,
+}
+
+/// Runs a configuration without its calm run.
+pub(crate) fn execute_alone(
     config: &RunConfig,
     listed: Option<&[Decision]>,
     watch: Watch<'_>,
     extensions: &Extensions,
-    with_isolated: bool,
+    tests: SideTests,
     threads: usize,
 ) -> RunOutcome {
     let started = Instant::now();
@@ -231,6 +244,9 @@ fn execute_alone(
         let world = slot.insert(World::create(config.clone(), listed, extensions.clone()));
         world.told = watch.told;
         world.set_threads(threads);
+        if tests == SideTests::None {
+            world.checks.skip_differential_tests();
+        }
         if let Some(path) = watch.trace {
             let file = File::create(path).expect("the trace file can be created");
             world.recorder.trace_into(file).expect("the trace can be written");
@@ -240,7 +256,7 @@ fn execute_alone(
         }
         let (liveness, result) = phases(world);
         // `tests/runs` covers them. The unit tests would only repeat them after each run.
-        if cfg!(test) || !with_isolated {
+        if cfg!(test) || tests != SideTests::All {
             return (liveness, result);
         }
         (liveness, result.and_then(|()| test_isolated(world)))
@@ -330,10 +346,12 @@ thread_local! {
 /// Installs a panic hook that prints nothing: panics of a run are reported as violations, with
 /// their source location.
 pub fn quiet_panics() {
-    std::panic::set_hook(Box::new(|info| {
-        let location = info.location().map(ToString::to_string).unwrap_or_default();
-        LOCATION.with(|last| *last.borrow_mut() = location);
-    }));
+    std::panic::set_hook(Box::new(note_panic_location));
+}
+
+/// Stores the source location of a panic for [`panic_message`].
+pub(crate) fn note_panic_location(info: &std::panic::PanicHookInfo<'_>) {
+    LOCATION.set(info.location().map(ToString::to_string).unwrap_or_default());
 }
 
 /// A panic on its way from a worker to the thread of its run.
@@ -357,11 +375,20 @@ impl Panic {
 }
 
 fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
+    Violation {
+        at: now.as_micros(),
+        check: Check::Panic,
+        place: None,
+        message: panic_message(panic),
+    }
+}
+
+/// Returns the message and source location of the panic that this thread has just caught.
+pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().cloned();
     let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
     let text = text.unwrap_or_else(|| "a panic without a message".to_owned());
-    let message = LOCATION.with(|location| format!("{text} ({})", location.borrow()));
-    Violation { at: now.as_micros(), check: Check::Panic, place: None, message }
+    LOCATION.with(|location| format!("{text} ({})", location.borrow()))
 }
 
 fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {

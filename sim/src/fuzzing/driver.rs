@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, rules};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::consensus::Vote;
@@ -20,6 +21,7 @@ use bitcraps_protocol::simulation::{Observation, Outgoing, Shared, Signatures, S
 pub(super) use bitcraps_protocol::testing::START_MS;
 use bitcraps_protocol::testing::{CHIPS, GenesisBuilder, keypairs};
 use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::Hash;
 use bitcraps_protocol::wire::limits::MESSAGE_BYTES;
 use bytes::Bytes;
 
@@ -48,7 +50,7 @@ pub(super) enum Shape {
 /// chips.
 #[derive(Debug)]
 pub(super) struct Founded {
-    shape: Shape,
+    pub(super) shape: Shape,
     /// The rules with which its nodes start. Rules 1 have a dealt dice key.
     pub(super) rules: u32,
     pub(super) genesis: Genesis,
@@ -86,6 +88,8 @@ pub(super) struct Driver {
     /// Keys that it has saved.
     kept: StoredKeys,
     halted: bool,
+    /// The height and root of the last state whose chips were counted.
+    counted: Option<(Height, Hash)>,
 }
 
 #[derive(Debug, Default)]
@@ -103,6 +107,18 @@ pub(super) struct Seen {
     pub(super) closed: Vec<LinkId>,
     /// Received chat lines.
     pub(super) heard: Vec<(Room, Line)>,
+}
+
+impl Shape {
+    /// Describes the network.
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Alone => "one validator",
+            Self::Four => "four validators",
+            Self::Private => "four validators in a private network",
+            Self::FaultyDealer => "four validators with a faulty dealer",
+        }
+    }
 }
 
 impl Founded {
@@ -198,6 +214,7 @@ impl Driver {
             loads: VecDeque::new(),
             kept: kept.clone(),
             halted: false,
+            counted: None,
         };
         let seen = driver.drain_actions(now);
         assert!(seen.frames.is_empty() && seen.closed.is_empty(), "there is no link yet");
@@ -359,7 +376,10 @@ impl Driver {
                 assert!(votes.any(|it| *it == vote), "{vote:?} leaves before it is durable");
             }
         }
-        assert!(self.node.state().conserved(), "chips are conserved at {now:?}");
+        let current = (self.node.header().height, self.node.state().root());
+        if self.counted.replace(current) != Some(current) {
+            assert!(self.node.state().conserved(), "chips are conserved at {now:?}");
+        }
         seen
     }
 
@@ -376,7 +396,10 @@ impl Driver {
             }
             Action::Persist { position, record } => {
                 assert_eq!(position, Position(self.journal.len() as u64), "one total order");
-                self.votes.extend(vote(&record).map(|vote| (self.journal.len(), vote)));
+                // Only the votes of the node under test are observed.
+                if self.double.is_some() {
+                    self.votes.extend(vote(&record).map(|vote| (self.journal.len(), vote)));
+                }
                 self.journal.push(record);
             }
             Action::Load { key } => self.loads.push_back(key),

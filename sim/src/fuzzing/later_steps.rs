@@ -18,6 +18,7 @@ use bitcraps_protocol::wire::{Hash, List, Text};
 use super::driver::{SIGNATURES, START_MS};
 use super::node::{Net, TABLE, VICTIM};
 use crate::checks::differential::Draws;
+use crate::report::transcript;
 use crate::workload::games::Lobby;
 
 /// Number of kinds of steps in this module.
@@ -38,18 +39,32 @@ impl Net {
                     3 => self.table_operation(other, choices),
                     _ => self.reconfiguration_operation(choices),
                 };
+                transcript::step(|| format!("node {sender} requests {operation:?}"));
                 self.send(sender, operation, choices);
-                self.ordinary(4 * choices.index(4));
+                let rounds = 4 * choices.index(4);
+                transcript::detail(|| format!("the network runs for {rounds} rounds"));
+                self.ordinary(rounds);
             }
             5 => self.play(),
-            APPROVE if choices.rarely(4) => self.request_upgrade(),
+            APPROVE if choices.rarely(4) => {
+                transcript::step(|| "the validators request an upgrade".into());
+                self.request_upgrade();
+            }
             APPROVE => {
+                transcript::step(|| "the validators approve a change".into());
                 let change = self.change(choices);
                 self.approve(change);
             }
-            RUN | 8 | 9 => (0..8 + 8 * choices.below(4)).for_each(|_| self.advance()),
+            RUN | 8 | 9 => {
+                let rounds = 8 + 8 * choices.below(4);
+                transcript::step(|| {
+                    format!("the network runs for {rounds} rounds, skipping idle time")
+                });
+                (0..rounds).for_each(|_| self.advance());
+            }
             10 => self.equivocate(other, choices),
             _ => {
+                transcript::step(|| "a peer asks about an epoch".into());
                 let request = self.epoch_request(other, choices);
                 self.say(other, request.encode(), choices);
             }
@@ -139,6 +154,7 @@ impl Net {
 
     /// Lets every node try to sit down, bet and roll.
     fn play(&mut self) {
+        transcript::step(|| "all nodes try to sit down, bet and roll".into());
         let table = TABLE;
         let round = self.round();
         let bet = Operation::Bet { table, round, bet: Bet::Pass, amount: Chips(10) };
@@ -152,6 +168,7 @@ impl Net {
 
     /// Sends two conflicting votes of `other`.
     fn equivocate(&mut self, other: usize, choices: &mut Choices<'_>) {
+        transcript::step(|| format!("node {other} equivocates"));
         let view = self.victim().node().status().view;
         for block in [Hash([1; 32]), Hash([2; 32])] {
             let vote = self.vote(other, Statement::Finalize { view, block });

@@ -6,6 +6,7 @@
 
 mod craps;
 mod driver;
+mod explanation;
 mod hostile;
 mod later_steps;
 mod node;
@@ -19,6 +20,7 @@ mod world;
 use bitcraps_protocol::chain::rules;
 pub use bitcraps_protocol::fuzzing::Target;
 pub use craps::craps;
+pub use explanation::explain;
 pub use node::node;
 pub use recovery::recovery;
 pub use transactions::transactions;

@@ -19,9 +19,11 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use super::driver::{Driver, Founded, START_MS, Seen, Shape};
+use super::explanation::run_explained;
 use super::hostile::{changed, open_table};
 use super::later_steps::{APPROVE, LATER_KINDS, RUN};
 use super::{random_inputs, rules_of, with_rules};
+use crate::report::transcript;
 
 /// Maximum number of steps. More make inputs slower without finding more.
 const STEPS: usize = 96;
@@ -51,6 +53,10 @@ const SECRET: &[u8] = b"between us: ";
 /// in a private network no frame shows their text. A second node that gets the same events does the
 /// same.
 pub fn node(bytes: &[u8]) {
+    run_explained(check, bytes);
+}
+
+fn check(bytes: &[u8]) {
     let net = run(bytes);
     // A driver may ask for these in any state.
     let node = net.victim().node();
@@ -71,14 +77,17 @@ fn run(bytes: &[u8]) -> Net {
         }
         net.step(choices.below(kinds), &mut choices);
     }
+    transcript::step(|| "the network runs for 2 rounds".into());
     net.ordinary(2);
     net
 }
 
 fn start_with_first_rules(shape: Shape, choices: &mut Choices<'_>) -> Net {
+    transcript::situation(|| format!("rules 1, {}; node 0 is under test", shape.name()));
     let mut net = Net::new(Founded::get(shape, rules::FIRST), START_MS);
     net.ordinary(4);
     if choices.rarely(2) {
+        transcript::situation(|| "all validators sit at a table".into());
         net.sit_down();
     }
     net
@@ -99,6 +108,16 @@ fn start_with_later_rules(shape: Shape, version: u32, choices: &mut Choices<'_>)
         BEFORE_UPGRADE..STRANDED => Founded::get(shape, rules::FIRST),
         STRANDED.. => Founded::get(Shape::FaultyDealer, version),
     };
+    transcript::situation(|| {
+        let name = match situation {
+            NIGHT..NO_DICE_KEY => "a table with a bet",
+            NO_DICE_KEY..BEFORE_UPGRADE => "no dice key yet",
+            BEFORE_UPGRADE..STRANDED => "an upgrade is requested",
+            STRANDED..FROZEN => "a stranded roll",
+            FROZEN.. => "a frozen roll",
+        };
+        format!("rules {}, {}, {name}; node 0 is under test", founded.rules, founded.shape.name())
+    });
     let mut net = Net::new(founded, START_MS);
     match situation {
         NO_DICE_KEY..BEFORE_UPGRADE => net.ordinary(4),
@@ -342,7 +361,11 @@ impl Net {
         index: usize,
         command: Command,
     ) -> Result<CommandId, CommandError> {
+        transcript::detail(|| format!("node {index} submits {command:?}"));
         let (outcome, seen) = self.nodes[index].submit(self.now, command);
+        if let Err(error) = &outcome {
+            transcript::detail(|| format!("refused: {error}"));
+        }
         self.note(index, seen);
         outcome
     }
@@ -360,29 +383,46 @@ impl Net {
     fn step(&mut self, kind: u64, choices: &mut Choices<'_>) {
         let other = 1 + choices.index(self.nodes.len() - 1);
         match kind {
-            0..=2 => self.ordinary(1 + choices.index(4)),
+            0..=2 => {
+                let rounds = 1 + choices.index(4);
+                transcript::step(|| format!("the network runs for {rounds} rounds"));
+                self.ordinary(rounds);
+            }
             3 | 4 => {
                 let millis = choices.pick(&[5, 1, 100, 1_000, 3_000, 20_000, 3_600_000]);
+                transcript::step(|| format!("{millis} ms pass"));
                 self.pass(Duration::from_millis(millis));
             }
             5 => {
                 let most = choices.index(4);
+                transcript::step(|| format!("up to {most} records become durable"));
                 let seen = self.nodes[VICTIM].persist(self.now, most);
                 self.note(VICTIM, seen);
             }
-            6 => (0..choices.below(8)).for_each(|_| self.deliver(other)),
-            7 => (0..choices.below(8)).for_each(|_| self.answer(other)),
+            6 => {
+                let count = choices.below(8);
+                transcript::step(|| format!("up to {count} frames arrive from node {other}"));
+                (0..count).for_each(|_| self.deliver(other));
+            }
+            7 => {
+                let count = choices.below(8);
+                transcript::step(|| format!("up to {count} frames arrive at node {other}"));
+                (0..count).for_each(|_| self.answer(other));
+            }
             8 => self.disturb(other, choices),
             9 | 10 => self.forge(other, choices),
             11 => self.repeat(other, choices),
             12 => {
+                transcript::step(|| "a player acts".into());
                 let who = if choices.rarely(2) { other } else { VICTIM };
                 let operation = self.operation(choices);
                 _ = self.ask(who, Command::Operate(operation));
             }
             13 => {
+                transcript::step(|| format!("the link to node {other} goes down"));
                 self.unplug(other);
                 if !choices.rarely(3) {
+                    transcript::detail(|| "it comes up again".into());
                     self.connect(other);
                 }
             }
@@ -391,6 +431,7 @@ impl Net {
             16 => self.talk(other, choices),
             17 => self.change_keys(choices),
             18 => {
+                transcript::step(|| "a peer sends a request".into());
                 let request = self.request(choices);
                 self.say(other, request.encode(), choices);
             }
@@ -402,19 +443,25 @@ impl Net {
     fn disturb(&mut self, other: usize, choices: &mut Choices<'_>) {
         let link = self.links[other];
         match choices.below(4) {
-            0 => _ = self.inward[other].pop_front(),
+            0 => {
+                transcript::step(|| format!("the next frame from node {other} is lost"));
+                self.inward[other].pop_front();
+            }
             1 => {
+                transcript::step(|| format!("the next frame from node {other} is duplicated"));
                 if let Some(frame) = self.inward[other].front().cloned() {
                     self.inward[other].push_front(frame);
                 }
             }
             2 => {
+                transcript::step(|| format!("the next frame from node {other} is corrupted"));
                 if let Some(frame) = self.inward[other].front_mut() {
                     *frame = changed(frame, choices);
                 }
             }
             _ => {
                 let frame = Bytes::from(choices.bytes(255));
+                transcript::step(|| format!("node {other} sends the frame {frame:?}"));
                 if self.nodes[VICTIM].has(link) {
                     self.give(VICTIM, Event::Received { link, frame });
                 }
@@ -428,6 +475,7 @@ impl Net {
             return;
         }
         let message = self.said[choices.index(self.said.len())].clone();
+        transcript::step(|| format!("a peer repeats or changes {}", self.describe(&message)));
         let message = if choices.rarely(4) { message } else { changed(&message, choices) };
         self.say(other, message, choices);
     }
@@ -442,17 +490,27 @@ impl Net {
         } else {
             To::Whisper { link, attempt: Attempt(choices.byte()) }
         };
+        transcript::detail(|| format!("node {other} sends {}", self.describe(&message)));
         self.release(other, Outgoing { to, message });
+    }
+
+    fn describe(&self, message: &Bytes) -> String {
+        match self.node(VICTIM).decode(message) {
+            Ok(packet) => format!("{packet:?}"),
+            Err(_) => format!("{message:?}"),
+        }
     }
 
     /// Sends a forged message with a valid signature.
     fn forge(&mut self, other: usize, choices: &mut Choices<'_>) {
+        transcript::step(|| "a peer signs a forged message".into());
         let packet = self.forged(other, choices);
         self.say(other, packet.encode(), choices);
     }
 
     /// Sends a chat line to a table or a player. `other` may send a changed copy.
     fn talk(&mut self, other: usize, choices: &mut Choices<'_>) {
+        transcript::step(|| "a player chats".into());
         let (who, to) = (choices.index(self.nodes.len()), choices.index(self.nodes.len() + 1));
         let room = match self.founded.identities.get(to) {
             Some((key, _)) => Room::Peer(key.peer()),
@@ -474,6 +532,7 @@ impl Net {
 
     /// Proposes a new network key, or approves one.
     fn change_keys(&mut self, choices: &mut Choices<'_>) {
+        transcript::step(|| "a member acts on the network key".into());
         let who = choices.index(self.nodes.len());
         let private = self.nodes[who].node().status().private;
         let pending = private.map(|it| it.pending).unwrap_or_default();
@@ -501,15 +560,18 @@ impl Net {
             3 => Event::Discovered { endpoint },
             _ => {
                 let (now, found) = (self.now, choices.rarely(2));
+                transcript::step(|| format!("a read completes (found: {found})"));
                 let seen = self.nodes[VICTIM].load(now, found);
                 return self.note(VICTIM, seen);
             }
         };
+        transcript::step(|| format!("the driver reports {event:?}"));
         self.give(VICTIM, event);
     }
 
     /// Crashes and restarts the node under test.
     pub(super) fn crash(&mut self) {
+        transcript::step(|| "node 0 crashes and restarts".into());
         let others = 1..self.nodes.len();
         let crashed = self.nodes.remove(VICTIM);
         let open = others.clone().filter(|other| crashed.has(self.links[*other]));

@@ -16,10 +16,12 @@ use bitcraps_protocol::wire::Hash;
 use bytes::Bytes;
 
 use super::driver::{Driver, Founded, SIGNATURES, START_MS, Shape};
+use super::explanation::run_explained;
 use super::hostile::open_table;
 use super::node::Net;
 use super::{rules_of, with_rules};
 use crate::compat::messages::is_bad_end;
+use crate::report::transcript;
 
 /// Maximum number of changes to a journal.
 const CHANGES: usize = 24;
@@ -70,9 +72,16 @@ fn written(shape: Shape, version: u32) -> Vec<Record> {
 /// certificates, which a driver protects with checksums. It may therefore put a forged one into the
 /// end of an epoch, and refuse that end when it starts again.
 pub fn recovery(bytes: &[u8]) {
+    run_explained(check, bytes);
+}
+
+fn check(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let version = rules_of(bytes);
     let which = choices.index(if version == rules::FIRST { 2 } else { SHAPES.len() });
+    transcript::situation(|| {
+        format!("rules {version}, {}, the journal of node 0", SHAPES[which].name())
+    });
     let founded = Founded::get(SHAPES[which], version);
     let foreign = genuine(usize::from(which == 0), version);
     let mut records = genuine(which, version).to_vec();
@@ -82,11 +91,13 @@ pub fn recovery(bytes: &[u8]) {
         }
         change(&mut records, founded, foreign, &mut choices);
     }
+    transcript::step(|| format!("start on {} records", records.len()));
     let started = Driver::start(founded, 0, true, Time::ZERO, records.clone());
     let Ok(mut driver) = started else { return };
     let mut now = Time::ZERO;
     driver.give(now, Event::WallClock { unix_ms: START_MS + 60_000 });
     for millis in [0, 1, 10, 1_500, 40_000] {
+        transcript::step(|| format!("{millis} ms pass"));
         now = now + Duration::from_millis(millis);
         driver.persist(now, usize::MAX);
         while !driver.loads.is_empty() {
@@ -95,6 +106,7 @@ pub fn recovery(bytes: &[u8]) {
         driver.give(now, Event::Tick);
     }
     driver.persist(now, usize::MAX);
+    transcript::step(|| "restart".into());
     if let Err(error) = driver.restart(now) {
         let is_forged = records.iter().any(|record| !genuine(which, version).contains(record));
         assert!(is_forged && is_bad_end(&error), "its own journal is refused: {error}");
@@ -113,14 +125,24 @@ fn change(
         return;
     }
     match kind {
-        0 => _ = records.remove(at),
-        1 => records.truncate(at),
+        0 => {
+            transcript::step(|| format!("remove record {at}: {}", describe(&records[at])));
+            records.remove(at);
+        }
+        1 => {
+            transcript::step(|| format!("keep the first {at} records"));
+            records.truncate(at);
+        }
         2 => {
             let end = (at + 1 + choices.index(16)).min(records.len());
+            transcript::step(|| format!("remove the records {at}..{end}"));
             records.drain(at..end);
         }
         3 => {
             let to = choices.below(1 << 16) as usize % records.len();
+            transcript::step(|| {
+                format!("swap record {to} with record {at}: {}", describe(&records[at]))
+            });
             records.swap(at, to);
         }
         4 => {
@@ -128,25 +150,39 @@ fn change(
             if !bytes.is_empty() {
                 let node = choices.below(1 << 16) as usize % bytes.len();
                 bytes[node] ^= 1 << choices.below(8);
+                transcript::step(|| {
+                    format!("flip a bit in byte {node} of record {at}: {}", describe(&records[at]))
+                });
                 records[at].bytes = Bytes::from(bytes);
             }
         }
         5 => {
             let record = records[at].clone();
             let to = choices.below(1 << 16) as usize % (records.len() + 1);
+            transcript::step(|| format!("copy record {at} to {to}: {}", describe(&record)));
             records.insert(to, record);
         }
         6 => {
             let record = other[choices.below(1 << 16) as usize % other.len()].clone();
+            transcript::step(|| format!("insert a foreign record at {at}: {}", describe(&record)));
             records.insert(at, record);
         }
         7 => {
             let entry = made_up(records, founded, choices);
+            transcript::step(|| format!("insert a forged record at {at}: {entry:?}"));
             records.insert(at, entry.to_record());
         }
-        _ => records
-            .insert(at, Record { label: Label::Plain, bytes: Bytes::from(choices.bytes(255)) }),
+        _ => {
+            let record = Record { label: Label::Plain, bytes: Bytes::from(choices.bytes(255)) };
+            transcript::step(|| format!("insert raw bytes at {at}: {}", describe(&record)));
+            records.insert(at, record);
+        }
     }
+}
+
+fn describe(record: &Record) -> String {
+    Entry::from_bytes(&record.bytes)
+        .map_or_else(|_| format!("{:?}", record.bytes), |entry| format!("{entry:?}"))
 }
 
 const KINDS: u64 = 9;

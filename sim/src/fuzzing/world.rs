@@ -1,15 +1,21 @@
 //! The fuzz target `world`: a simulated network in which the input chooses the faults.
 
+use std::path::Path;
+
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::fuzzing::{Choices, Decisions};
 
+use super::explanation::run_explained;
 use super::{rules_of, with_rules};
-use crate::Runner;
 use crate::adversary;
 use crate::config::{DiceKeySource, LinkConfig, RunConfig, Workload, root};
 use crate::decision::{Decision, FrameFault, TimedFault};
+use crate::extension::Extensions;
+use crate::failure::RecordedRun;
 use crate::latency::Latency;
 use crate::plan::Roles;
+use crate::report::transcript;
+use crate::run::{self, SideTests, Watch};
 
 /// Maximum number of decisions. More make inputs slower without finding more.
 const DECISIONS: usize = 160;
@@ -23,8 +29,40 @@ const SEED: u64 = 1;
 /// The input chooses a small network and the decisions against it: which frames are lost, late or
 /// repeated, which nodes crash when and keep how much of their journal, partitions, clock jumps,
 /// lost disks, and the choices of a hostile validator. All checks of the simulator must pass,
-/// during the faults and after them.
+/// during the faults and after them. A failed run is saved in `fuzz/artifacts/runs`, and the panic
+/// names the command that replays it.
 pub fn world(bytes: &[u8]) {
+    run_explained(check, bytes);
+}
+
+fn check(bytes: &[u8]) {
+    let (config, decisions) = parse(bytes);
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("fuzz/artifacts/runs");
+    if let Err(failure) = simulate(&config, &decisions, &directory) {
+        panic!("{failure}");
+    }
+}
+
+/// Runs a network, and saves the run in `directory` if it fails.
+fn simulate(config: &RunConfig, decisions: &[Decision], directory: &Path) -> Result<(), String> {
+    // The input does not choose what the side tests do, so their coverage would mislead the fuzzer.
+    let (watch, extensions) = (Watch::default(), Extensions::default());
+    let outcome =
+        run::execute_alone(config, Some(decisions), watch, &extensions, SideTests::None, 1);
+    let Some(violation) = &outcome.report.violation else { return Ok(()) };
+    let path = directory.join(format!("world-{}.sim", outcome.report.digest));
+    if let Err(error) = RecordedRun::of(&outcome).write(&path) {
+        return Err(format!("{violation}\nThe run could not be saved: {error:#}"));
+    }
+    let path = path.to_string_lossy();
+    let path = shlex::try_quote(&path).expect("the name of a file has no null byte");
+    Err(format!(
+        "{violation}\nTo replay the run and write its page, from the repository's root:\n  \
+         cargo run --release -p bitcraps-sim -- replay {path} --html run.html\n"
+    ))
+}
+
+fn parse(bytes: &[u8]) -> (RunConfig, Vec<Decision>) {
     let mut choices = Choices::new(bytes);
     let mut config = network(&mut choices);
     if let version @ rules::RECONFIGURATION.. = rules_of(bytes) {
@@ -40,9 +78,17 @@ pub fn world(bytes: &[u8]) {
         Decision::Timed { at, .. } => *at,
         Decision::Frame { .. } | Decision::Choice { .. } => 0,
     });
-    let report = Runner::new().decisions(&list).run(&config).report;
-    let decisions = serde_json::to_string(&list).expect("plain data");
-    assert!(report.violation.is_none(), "{:?}\n{config:?}\n{decisions}", report.violation);
+    transcript::situation(|| {
+        let RunConfig { nodes, players, strategies, .. } = &config;
+        let links = if config.link.datagram { "datagram" } else { "stream" };
+        let (version, hostile) = (rules_of(bytes), &roles.byzantine);
+        format!(
+            "rules {version}, {nodes} validators, {players} other nodes, {links} links, hostile \
+             nodes {hostile:?} with strategies {strategies:?}"
+        )
+    });
+    list.iter().for_each(|decision| transcript::step(|| decision.to_string()));
+    (config, list)
 }
 
 fn network(choices: &mut Choices<'_>) -> RunConfig {
@@ -158,4 +204,23 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         seeds.push(with_rules(decisions.into_bytes(), rules::NEWEST));
     }
     seeds
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::failure::{FailedRun, Replayed};
+
+    #[test]
+    fn a_failure_names_a_saved_run_that_fails_in_the_same_way() {
+        let directory = tempfile::tempdir().unwrap();
+        let (mut config, decisions) = parse(&seeds()[1]);
+        config.flaws.push("share-on-notarize".to_owned());
+        let message = simulate(&config, &decisions, &directory.path().join("a b")).unwrap_err();
+        let command = shlex::split(message.lines().last().unwrap()).unwrap();
+        let file = command.iter().skip_while(|word| *word != "replay").nth(1).unwrap();
+        let saved = FailedRun::read(file.as_ref()).unwrap();
+        assert!(!saved.decisions.is_empty());
+        assert_eq!(saved.replay(Watch::default()).0, Replayed::Same);
+    }
 }

@@ -8,4 +8,5 @@ pub mod show;
 #[doc(hidden)]
 pub mod tested;
 pub mod timing;
+pub(crate) mod transcript;
 pub mod verdict;

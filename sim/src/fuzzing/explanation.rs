@@ -1,0 +1,119 @@
+//! Explains a fuzz input by running it with a [`transcript`]: its situation, its steps, and the
+//! rule that it breaks.
+
+use std::cell::Cell;
+use std::panic;
+use std::sync::Once;
+
+use crate::report::transcript;
+use crate::run::{note_panic_location, panic_message};
+
+thread_local! {
+    /// Whether this thread is inside [`catch`].
+    static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs an input of one of this crate's targets. Returns its situation, its steps and the broken
+/// rule, if any, as lines of text.
+pub fn explain(target: fn(&[u8]), bytes: &[u8]) -> String {
+    let (result, lines) = transcript::record(|| catch(target, bytes));
+    render(lines, result.err().as_deref())
+}
+
+/// Runs an input. If it fails, prints its steps and panics.
+#[expect(clippy::print_stderr, reason = "the original panic cannot carry the steps")]
+pub(super) fn run_explained(body: fn(&[u8]), bytes: &[u8]) {
+    if IS_CATCHING.get() {
+        return body(bytes);
+    }
+    let Err(rule) = catch(body, bytes) else { return };
+    let (_, lines) = transcript::record(|| catch(body, bytes));
+    // The fuzzer saves no file for the empty input with which a target initialises.
+    let input = if bytes.is_empty() { "The empty input" } else { "The input" };
+    eprintln!("{input} fails:\n{}", render(lines, Some(&rule)));
+    // Fuzzing services tell failures apart by the stack of the original panic.
+    body(bytes);
+    panic!("the failure does not repeat: {rule}");
+}
+
+/// Runs an input, and returns the message of its panic. Skips the existing panic hook meanwhile,
+/// because the fuzzer's hook aborts the process.
+fn catch(body: fn(&[u8]), bytes: &[u8]) -> Result<(), String> {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let previous = panic::take_hook();
+        panic::set_hook(Box::new(move |info| match IS_CATCHING.get() {
+            true => note_panic_location(info),
+            false => previous(info),
+        }));
+    });
+    IS_CATCHING.set(true);
+    let result = panic::catch_unwind(|| body(bytes));
+    IS_CATCHING.set(false);
+    result.map_err(|panic| panic_message(panic.as_ref()))
+}
+
+fn render(mut lines: Vec<String>, rule: Option<&str>) -> String {
+    lines.push(rule.map_or_else(|| "no rule is broken".into(), |it| format!("broken rule: {it}")));
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fuzzing::TARGETS;
+
+    fn divide(bytes: &[u8]) {
+        transcript::situation(|| "a calculator".into());
+        for byte in bytes {
+            transcript::step(|| format!("divide by {byte}"));
+            assert!(*byte > 0, "the divisor is zero");
+        }
+        assert!(!bytes.is_empty(), "there is no divisor");
+    }
+
+    #[test]
+    fn a_failure_ends_with_its_step_and_the_broken_rule() {
+        let text = explain(|bytes| run_explained(divide, bytes), &[3, 0, 5]);
+        let (text, location) = text.split_once(" (").unwrap();
+        assert_eq!(
+            text,
+            "situation: a calculator\n   1. divide by 3\n   2. divide by 0\n\
+             broken rule: the divisor is zero"
+        );
+        assert!(location.starts_with(file!()), "{location}");
+    }
+
+    #[test]
+    fn a_passing_input_formats_nothing() {
+        run_explained(|_| transcript::step(|| panic!("it is formatted")), &[]);
+    }
+
+    #[test]
+    fn a_failure_is_explained_before_the_fuzzers_hook_ends_the_process() {
+        const CHILD: &str = "BITCRAPS_TEST_IS_THE_OTHER_PROCESS";
+        if std::env::var_os(CHILD).is_some() {
+            panic::set_hook(Box::new(|_| std::process::exit(77)));
+            return run_explained(divide, &[]);
+        }
+        let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+        child.args(["a_failure_is_explained_before", "--nocapture"]).env(CHILD, "1");
+        let output = child.output().unwrap();
+        assert_eq!(output.status.code(), Some(77));
+        assert_eq!(
+            String::from_utf8(output.stderr).unwrap().split_once(" (").unwrap().0,
+            "The empty input fails:\nsituation: a calculator\nbroken rule: there is no divisor"
+        );
+    }
+
+    #[test]
+    fn targets_name_their_situation_and_steps() {
+        let input =
+            Vec::from_iter((0..90_u8).map(|index| index.saturating_sub(2).wrapping_mul(37)));
+        for target in TARGETS {
+            let text = explain(target.body, &input);
+            assert!(text.starts_with("situation: ") && text.contains("\n   3. "), "{text}");
+            assert!(text.ends_with("\nno rule is broken"), "{text}");
+        }
+    }
+}
