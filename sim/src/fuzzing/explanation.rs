@@ -61,7 +61,7 @@ fn render(mut lines: Vec<String>, rule: Option<&str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fuzzing::TARGETS;
+    use crate::fuzzing::{ORACLE_TARGETS, TARGETS};
 
     fn divide(bytes: &[u8]) {
         transcript::situation(|| "a calculator".into());
@@ -110,7 +110,7 @@ mod tests {
     fn targets_name_their_situation_and_steps() {
         let input =
             Vec::from_iter((0..90_u8).map(|index| index.saturating_sub(2).wrapping_mul(37)));
-        for target in TARGETS {
+        for target in TARGETS.iter().chain(&ORACLE_TARGETS) {
             let text = explain(target.body, &input);
             assert!(text.starts_with("situation: ") && text.contains("\n   3. "), "{text}");
             assert!(text.ends_with("\nno rule is broken"), "{text}");

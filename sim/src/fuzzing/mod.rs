@@ -7,6 +7,7 @@
 mod craps;
 mod driver;
 mod explanation;
+mod guided;
 mod hostile;
 mod later_steps;
 mod node;

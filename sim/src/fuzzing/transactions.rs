@@ -5,16 +5,19 @@ use bitcraps_protocol::block::{BlockHash, ValidatorIndex};
 use bitcraps_protocol::chain::{Genesis, State, rules};
 use bitcraps_protocol::fuzzing::Choices;
 
-use super::rules_of;
+use super::explanation::run_explained;
+use super::{guided, rules_of};
 use crate::checks::differential::{Actor, ChainPair, Draws};
 use crate::oracle::testing::Network;
 use crate::oracle::{Comparison, Model};
+use crate::report::transcript;
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 48;
 
 /// The state from which every input starts.
 struct Start {
+    name: &'static str,
     genesis: Genesis,
     actors: Vec<Actor>,
     secrets: Vec<ShareSecret>,
@@ -36,25 +39,49 @@ thread_local! {
 
 /// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
 /// oracle must agree on what is legal, and on the effects, state and root of every block.
+///
+/// After a first byte of 180 to 215, transactions build on the state of a game night.
 pub fn transactions(bytes: &[u8]) {
-    let mut choices = Choices::new(bytes);
-    let outcome = STARTS.with(|starts| {
-        let starts = &starts[(rules_of(bytes) - rules::FIRST) as usize];
-        play(&starts[usize::from(choices.byte()) % starts.len()], &mut choices)
-    });
-    if let Err(difference) = outcome {
+    run_explained(check, bytes);
+}
+
+fn check(bytes: &[u8]) {
+    if let Err(difference) = play(bytes, |_| {}) {
         panic!("{difference}");
     }
 }
 
-fn play(start: &Start, choices: &mut Choices<'_>) -> Result<(), String> {
-    let Start { genesis, actors, secrets, tip, state, oracle } = start;
+/// Plays an input, and calls `observe` after each step.
+pub(super) fn play(bytes: &[u8], observe: impl FnMut(&Model)) -> Result<(), String> {
+    let (mut choices, is_guided) = (Choices::new(bytes), guided::is_selected(bytes));
+    let (version, first) = (rules_of(bytes), usize::from(choices.byte()));
+    STARTS.with(|starts| {
+        let starts = &starts[(version - rules::FIRST) as usize];
+        let start = &starts[if is_guided { 0 } else { first % starts.len() }];
+        transcript::situation(|| format!("rules {version}, {}", start.name));
+        play_from(start, is_guided, &mut choices, observe)
+    })
+}
+
+fn play_from(
+    start: &Start,
+    is_guided: bool,
+    choices: &mut Choices<'_>,
+    mut observe: impl FnMut(&Model),
+) -> Result<(), String> {
+    let Start { genesis, actors, secrets, tip, state, oracle, .. } = start;
     let mut chains = ChainPair::new(genesis, *tip, state.clone(), oracle.clone(), actors, secrets);
     for _ in 0..STEPS {
         if choices.is_over() {
             break;
         }
-        chains.step(&mut Draws(&mut |end| choices.below(end)))?;
+        let mut below = |end| choices.below(end);
+        if is_guided {
+            chains.guided_step(&mut Draws(&mut below))?;
+        } else {
+            chains.step(&mut Draws(&mut below))?;
+        }
+        observe(&chains.model);
     }
     chains.block(&mut Draws(&mut |_| 0))
 }
@@ -67,31 +94,43 @@ impl Start {
         let dealt = network.genesis.dealt().expect("its key is dealt");
         let secret =
             dealt.open_share(ValidatorIndex(0), &SealingSecret::of(&network.actors[0].keypair));
-        Self::of(network, vec![secret.expect("the dealer is honest")])
+        Self::of(
+            "one validator, player 0 has 10 on the pass line of its table",
+            network,
+            vec![secret.expect("the dealer is honest")],
+        )
     }
 
     /// The same under these rules, with a game and an invitation.
     fn hosting(rules: u32) -> Self {
         let mut network = Network::new(1);
         let secret = network.start_night(rules);
-        Self::of(network, vec![secret])
+        Self::of(
+            "one validator, player 0 hosts a game and has 10 on the pass line",
+            network,
+            vec![secret],
+        )
     }
 
     /// Four validators under these rules.
     fn governing(rules: u32) -> Self {
         let mut network = Network::new(4);
         network.upgrade(rules);
-        Self::of(network, Vec::new())
+        Self::of("four validators", network, Vec::new())
     }
 
-    fn of(Network { genesis, actors, chain, oracle }: Network, secrets: Vec<ShareSecret>) -> Self {
+    fn of(
+        name: &'static str,
+        Network { genesis, actors, chain, oracle }: Network,
+        secrets: Vec<ShareSecret>,
+    ) -> Self {
         let (tip, state) = (chain.finalized().0, chain.state().clone());
         let oracle = (oracle.model().clone(), oracle.comparison().clone());
-        Self { genesis, actors, secrets, tip, state, oracle }
+        Self { name, genesis, actors, secrets, tip, state, oracle }
     }
 }
 
 /// Random games: any bytes make mostly legal transactions.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
-    super::random_inputs("transactions", 512)
+    guided::seeds("transactions", 512)
 }

@@ -1,5 +1,8 @@
 //! Draws a player's actions at a table: mostly legal actions, and many at the edge of a rule.
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(super) mod guided;
+
 use std::sync::LazyLock;
 
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};

@@ -1,6 +1,8 @@
 //! Runs a chain of the core against the model, without consensus: both validate drawn transactions
 //! and bodies, and the model follows the blocks that the core builds.
 
+#[cfg(any(test, feature = "fuzzing"))]
+mod guided;
 mod preparation;
 mod stranding;
 #[cfg(test)]
@@ -29,6 +31,7 @@ use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
 use super::{Draws, actions, agree, rules};
 use crate::checks::{Check, games};
 use crate::oracle::{Comparison, MAY_BE_RESTORED, Model, describe, same};
+use crate::report::transcript;
 use crate::workload::games::Lobby;
 
 const DAY_MS: u64 = 86_400_000;
@@ -98,7 +101,7 @@ impl<'a> ChainPair<'a> {
     pub(crate) fn step(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
         match draws.below(200) {
             _ if self.model.must_close() => Ok(()),
-            0..150 => self.submit(draws),
+            0..150 => self.offer(self.transaction(draws)),
             150..189 => self.block(draws),
             189..199 => self.forge(draws),
             _ => self.burst(draws),
@@ -129,11 +132,14 @@ impl<'a> ChainPair<'a> {
         coins: Vec<CoinProof>,
         draws: &mut Draws<'_>,
     ) -> Result<(), String> {
+        let Slot { view, height, time } = self.slot;
+        transcript::step(|| format!("block {height} in view {}, at {} ms", view.0, time.0));
         let tip = self.chain.finalized().0;
         let (body, commitments) =
             self.chain.build(&tip, self.slot, coins, false).expect("the tip is known");
         let header = Header { epoch, ..self.header(&body, commitments) };
         if draws.rarely(8) {
+            transcript::detail(|| "first with a wrong commitment".into());
             let mut wrong = header;
             let Commitments { state, validators, dice_key, transactions, has_rolls } =
                 &mut wrong.commitments;
@@ -154,6 +160,9 @@ impl<'a> ChainPair<'a> {
             .check(&header, &body)
             .map_err(|why| format!("the core refuses its own block: {why}"))?;
         let Finalized { effects: actual, dropped } = self.chain.finalize(&header.hash());
+        for (table, _, dice) in &actual.settled {
+            transcript::detail(|| format!("the dice at table {} show {dice}", table.0));
+        }
         let predicted = self.model.execute(&header, &body).map_err(|(_, why)| why)?;
         let compared = self.comparison.compare(&self.model, self.chain.state(), commitments.state);
         compared.and(games::state(self.chain.state())).map_err(|(_, why)| why)?;
@@ -174,6 +183,7 @@ impl<'a> ChainPair<'a> {
         self.slot = after(self.slot, pause);
         for (id, rejection) in dropped {
             let transaction = &self.submitted[&id];
+            transcript::detail(|| format!("dropped: {}", self.summary(transaction)));
             let predicted = self.model.admits(self.slot, transaction);
             let what = || format!("to keep {}", describe(&transaction.operation));
             let account = self.model.accounts.get(&transaction.sender.peer);
@@ -189,9 +199,9 @@ impl<'a> ChainPair<'a> {
     }
 
     /// Compares the verdicts on a transaction, and submits it if it is legal.
-    fn submit(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
-        let signed = self.transaction(draws);
+    fn offer(&mut self, signed: VerifiedTransaction) -> Result<(), String> {
         let transaction = signed.transaction();
+        transcript::step(|| self.summary(transaction));
         // The core tries it after its sender's pending ones; then only the block is compared.
         let is_first = self.chain.waiting_of(&transaction.sender.peer).next().is_none();
         if is_first {
@@ -285,6 +295,15 @@ impl<'a> ChainPair<'a> {
     }
 
     fn judge_body(&mut self, what: &str, body: &Body) -> Result<bool, String> {
+        transcript::step(|| format!("a leader proposes {what}"));
+        transcript::detail(|| match body.transactions.last().and_then(|it| it.read().ok()) {
+            Some(last) => format!(
+                "{} transactions, the last by {}",
+                body.transactions.len(),
+                self.summary(&last)
+            ),
+            None => format!("rolls at {:?}", body.rolls),
+        });
         let bytes = body.encode();
         let header = self
             .header(&bytes, Commitments { transactions: body.root(), ..Commitments::default() });
@@ -298,6 +317,18 @@ impl<'a> ChainPair<'a> {
             Err((_, why)) => Err(why),
         };
         agree(|| what.into(), actual, predicted).map(|it| it.is_some())
+    }
+
+    /// Describes a transaction for the transcript.
+    fn summary(&self, Transaction { sender, nonce, expires, operation }: &Transaction) -> String {
+        let actor = self.actors.iter().take_while(|it| it.address != *sender).count();
+        let operation = match operation {
+            Operation::OpenTable { rules, bank, .. } => {
+                format!("OpenTable with a bank of {} and {}", bank.0, rules::describe(rules))
+            }
+            other => format!("{other:?}"),
+        };
+        format!("player {actor} (nonce {}, expires at {expires}): {operation}", nonce.0)
     }
 
     fn header(&self, body: &[u8], commitments: Commitments) -> Header {

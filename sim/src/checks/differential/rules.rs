@@ -51,6 +51,24 @@ pub(super) fn doubtful(draws: &mut Draws<'_>) -> Rules {
     rules
 }
 
+/// Describes rules by the fields in which they differ from the standard.
+pub(super) fn describe(rules: &Rules) -> String {
+    let [rules, standard] =
+        [rules, &standard_rules()].map(|it| serde_json::to_value(it).expect("plain data"));
+    let mut text = "the standard house rules".to_owned();
+    let mut pending = vec![(String::new(), &rules, &standard)];
+    while let Some((path, value, usual)) = pending.pop() {
+        match value.as_object() {
+            _ if value == usual => {}
+            Some(fields) => pending.extend(
+                fields.iter().rev().map(|(key, it)| (format!("{path}.{key}"), it, &usual[key])),
+            ),
+            None => text += &format!(", {} = {value}", path.trim_start_matches('.')),
+        }
+    }
+    text
+}
+
 /// Changes one thing that affects payouts or limits, within its bounds.
 fn change_play(rules: &mut Rules, draws: &mut Draws<'_>) {
     let sides = &mut rules.sides;

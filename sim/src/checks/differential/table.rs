@@ -1,6 +1,8 @@
 //! Runs a table of the core against its model, with drawn house rules and dice. `hosted` adds the
 //! steps for rules 3.
 
+#[cfg(any(test, feature = "fuzzing"))]
+mod guided;
 mod hosted;
 
 use std::collections::BTreeMap;
@@ -15,6 +17,7 @@ use bitcraps_protocol::time::BlockTime;
 
 use super::{Draws, actions, agree, rules};
 use crate::oracle::{Settled, Table, describe, same};
+use crate::report::transcript;
 
 const PLAYERS: [Player; 4] = [Player([1; 32]), Player([2; 32]), Player([3; 32]), Player([4; 32])];
 const OWNER: Player = PLAYERS[3];
@@ -23,7 +26,7 @@ const OWNER: Player = PLAYERS[3];
 #[derive(Debug)]
 pub(crate) struct TablePair {
     actual: craps::Table,
-    model: Table,
+    pub(crate) model: Table,
     now: Moment,
     /// Whether sevens are rare and points are made often, so that long shots win.
     is_hot: bool,
@@ -37,7 +40,10 @@ impl TablePair {
     /// Tries a few borderline house rules, and opens a table with valid ones.
     pub(crate) fn open(draws: &mut Draws<'_>) -> Result<Self, String> {
         let now = Moment { height: Height(1), time: BlockTime(1) };
-        let open = |rules: craps::Rules, bank| {
+        let open = |rules: craps::Rules, bank: Chips| {
+            transcript::situation(|| {
+                format!("opening a table with a bank of {} and {}", bank.0, rules::describe(&rules))
+            });
             let predicted = Table::open(&rules, OWNER, bank, now);
             agree(|| "house rules".into(), craps::Table::open(rules, OWNER, bank, now), predicted)
         };
@@ -101,6 +107,9 @@ impl TablePair {
     }
 
     fn operate(&mut self, player: Player, operation: &Operation) -> Result<(), String> {
+        if !matches!(operation, Operation::Roll { .. }) {
+            self.note(|| format!("player {}: {operation:?}", player.0[0]));
+        }
         let Self { actual, model, now, .. } = self;
         let (now, none) = (*now, |()| Chips(0));
         let (actual, predicted) = match *operation {
@@ -157,6 +166,10 @@ impl TablePair {
     }
 
     fn roll(&mut self, by: Option<(Player, Round)>) -> Result<(), String> {
+        self.note(|| match by {
+            Some((player, round)) => format!("player {} rolls in round {round}", player.0[0]),
+            None => "the house rolls".into(),
+        });
         let (now, ticket) = (self.now, RollTicket::default());
         let (is_due, deadline) = (self.actual.system_roll_due(now), self.model.deadline());
         let round = by.map_or(self.model.round, |(_, round)| round);
@@ -173,8 +186,12 @@ impl TablePair {
     }
 
     fn settle(&mut self, draws: &mut Draws<'_>) -> Result<Settlement, String> {
+        self.settle_on(self.dice(draws))
+    }
+
+    fn settle_on(&mut self, dice: Dice) -> Result<Settlement, String> {
         self.compare()?;
-        let dice = self.dice(draws);
+        self.note(|| format!("the dice show {dice}"));
         self.now = Moment { height: self.now.height.next(), time: self.now.time.plus_millis(1) };
         let (actual, actual_events) = TableAccess(&mut self.actual).settle(dice, self.now);
         let Settled { settlement: predicted, events, winnings } = self.model.settle(dice, self.now);
@@ -197,6 +214,19 @@ impl TablePair {
         same("the bank's net winnings", &-nets.values().sum::<i128>(), &winnings.bank)?;
         self.follow(actual_events, &events).map_err(|why| format!("after {dice}, {why}"))?;
         Ok(actual)
+    }
+
+    /// Lets a whole betting window pass.
+    fn close_window(&mut self) {
+        self.now.height.0 += u64::from(self.model.rules().window_blocks);
+        self.now.time.0 += self.model.rules().window_ms;
+    }
+
+    /// Adds a step to the transcript, with the current height and time.
+    fn note(&self, text: impl FnOnce() -> String) {
+        transcript::step(|| {
+            format!("height {}, {} ms: {}", self.now.height, self.now.time.0, text())
+        });
     }
 
     fn dice(&self, draws: &mut Draws<'_>) -> Dice {

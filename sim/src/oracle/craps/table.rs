@@ -250,6 +250,30 @@ impl Table {
     }
 }
 
+/// Queries for generating fuzz input.
+#[cfg(any(test, feature = "fuzzing"))]
+impl Table {
+    pub(crate) fn wagers(&self) -> impl Iterator<Item = (Player, Bet)> + '_ {
+        self.layout.keys().copied()
+    }
+
+    pub(crate) fn is_called_off(&self, player: Player, bet: Bet) -> bool {
+        self.layout.get(&(player, bet)).is_some_and(Wager::is_called_off)
+    }
+
+    /// The dice on which a bet wins, travels or pushes; failing that, those on which it stays up.
+    pub(crate) fn best_dice(&self, (player, bet): (Player, Bet), among: &[Dice]) -> Vec<Dice> {
+        let (terms, wager) = (self.terms(bet), &self.layout[&(player, bet)]);
+        let rank = |dice: &Dice| match terms.roll(&mut wager.clone(), *dice) {
+            Fate::Wins(_) | Fate::Travels(_) | Fate::Pushes => 2,
+            Fate::Stays => 1,
+            Fate::Loses(_) => 0,
+        };
+        let best = among.iter().map(rank).max();
+        among.iter().copied().filter(|dice| Some(rank(dice)) == best).collect()
+    }
+}
+
 /// Settlement (`protocol/docs/craps.md`, "Settlement").
 impl Table {
     /// Settles the roll in the air, and opens the next round, without any upkeep.

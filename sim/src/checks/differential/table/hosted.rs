@@ -7,6 +7,7 @@ use bitcraps_protocol::simulation::TableAccess;
 
 use super::{Draws, OWNER, PLAYERS, TablePair};
 use crate::oracle::{Table, same};
+use crate::report::transcript;
 
 /// Values of `shooter_ms` on both sides of the minimum period and of a third of a day.
 const TURNS_MS: [u64; 5] = [1_000, 3_000, 60_000, 90_000, 30_000_000];
@@ -14,6 +15,7 @@ const TURNS_MS: [u64; 5] = [1_000, 3_000, 60_000, 90_000, 30_000_000];
 impl TablePair {
     /// Converts both tables to rules 3.
     pub(crate) fn host(&mut self) {
+        self.note(|| "the table becomes a hosted one".into());
         TableAccess(&mut self.actual).host(self.now);
         self.model.host(self.now);
     }
@@ -47,6 +49,7 @@ impl TablePair {
         actual: Vec<TableEvent>,
         predicted: &[TableEvent],
     ) -> Result<(), String> {
+        actual.iter().for_each(|event| transcript::detail(|| format!("{event:?}")));
         same("the list of events", &actual[..], predicted)?;
         if let Some(TableEvent::Closed { bank, .. }) = actual.last() {
             let (mut rules, bank) = (self.model.rules().clone(), Chips(bank.0.max(500)));
@@ -55,6 +58,7 @@ impl TablePair {
             if self.events.len().is_multiple_of(3) {
                 favour_players(&mut rules);
             }
+            transcript::detail(|| format!("it reopens with {}", super::rules::describe(&rules)));
             self.model = Table::open(&rules, OWNER, bank, self.now)?;
             self.actual = craps::Table::open(rules, OWNER, bank, self.now)
                 .map_err(|why| format!("the table cannot be opened again: {why}"))?;
@@ -67,6 +71,7 @@ impl TablePair {
     }
 
     fn end_block(&mut self) -> Result<(), String> {
+        self.note(|| "a block ends".into());
         let actual = TableAccess(&mut self.actual).upkeep(self.now);
         let is_due = self.model.is_due(self.now);
         let predicted = if is_due { self.model.upkeep(self.now) } else { Vec::new() };
@@ -79,8 +84,7 @@ impl TablePair {
             let (Some(shooter), round) = (self.model.shooter, self.model.round) else { break };
             let (table, amount) = (TableId(1), Chips(12));
             self.operate(shooter, &Operation::Bet { table, round, bet: Bet::Pass, amount })?;
-            self.now.height.0 += u64::from(self.model.rules().window_blocks);
-            self.now.time.0 += self.model.rules().window_ms;
+            self.close_window();
             self.roll(Some((shooter, round)))?;
             if self.model.opened().is_ok() {
                 break;

@@ -1,0 +1,115 @@
+//! Selects the guided mode of `craps` and `transactions`, whose operations build on each other.
+
+use std::ops::Range;
+
+/// The first bytes that select it. Committed inputs depend on these values.
+const FIRST_BYTES: Range<u8> = 180..216;
+
+/// Whether an input is guided.
+pub(super) fn is_selected(input: &[u8]) -> bool {
+    input.first().is_some_and(|first| FIRST_BYTES.contains(first))
+}
+
+/// Returns pseudo-random inputs of this length, and a guided variant of each.
+pub(super) fn seeds(target: &str, length: usize) -> Vec<Vec<u8>> {
+    let mut seeds = super::random_inputs(target, length);
+    let guided = FIRST_BYTES.zip(&seeds).map(|(first, seed)| [&[first], &seed[1..]].concat());
+    let guided: Vec<_> = guided.collect();
+    // Unguided inputs use the first byte modulo 2 or 4, which this preserves.
+    seeds.iter_mut().filter(|seed| is_selected(seed)).for_each(|seed| seed[0] -= 40);
+    [seeds, guided].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use bitcraps_protocol::chain::TableId;
+    use bitcraps_protocol::craps::Bet;
+    use bitcraps_protocol::rng::Rng;
+    use bitcraps_protocol::testing::sampling::choose;
+
+    use super::*;
+    use crate::fuzzing::{craps, transactions};
+    use crate::oracle::Table;
+
+    /// The chains of dependent operations in one input, named by their last link.
+    #[derive(Default)]
+    struct Chains {
+        found: BTreeSet<&'static str>,
+        previous: Option<Table>,
+    }
+
+    impl Chains {
+        const AT_TABLE: usize = 8;
+
+        fn observe(&mut self, table: &Table) {
+            let Some(before) = self.previous.replace(table.clone()) else { return };
+            let has_rolled = table.round > before.round;
+            for (player, bet) in before.wagers() {
+                let stake = |table: &Table| table.edges(player, bet).1[1];
+                let is_off = bet.flat().is_some() && before.is_called_off(player, bet);
+                let is_side_bet = (Bet::Fire..=Bet::TwiceAsHard).contains(&bet);
+                let chains = [
+                    ("pass odds", has_rolled && bet == Bet::PassOdds),
+                    ("don't pass odds", has_rolled && bet == Bet::DontPassOdds),
+                    ("come odds", has_rolled && matches!(bet, Bet::ComeOdds(_))),
+                    ("don't come odds", has_rolled && matches!(bet, Bet::DontComeOdds(_))),
+                    ("odds off", has_rolled && is_off),
+                    ("odds off and reduced", is_off && (1..stake(&before)).contains(&stake(table))),
+                    ("side bet at seven-out", is_side_bet && has_rolled && table.is_open(Bet::All)),
+                    ("resumed with bets up", before.is_paused() && !table.is_paused()),
+                ];
+                self.found.extend(chains.iter().filter(|it| it.1).map(|it| it.0));
+            }
+        }
+    }
+
+    /// Counts the random inputs that have each chain, in both modes. The guided ones must have all
+    /// `kinds`, and twice as many chains in total.
+    #[expect(clippy::print_stdout, reason = "`--nocapture` shows the counts")]
+    fn compare_modes(kinds: usize, length: usize, chains_of: impl Fn(&[u8]) -> Chains) {
+        let inputs = choose(24, 100);
+        let [unguided, guided] = [60, FIRST_BYTES.start].map(|first| {
+            let (mut rng, mut counts) = (Rng::new([1; 32]), BTreeMap::<_, usize>::new());
+            for _ in 0..inputs {
+                let mut input = vec![first; length];
+                rng.fill(&mut input[1..]);
+                for chain in chains_of(&input).found {
+                    *counts.entry(chain).or_default() += 1;
+                }
+            }
+            counts
+        });
+        println!("of {inputs} inputs\nunguided: {unguided:?}\nguided: {guided:?}");
+        assert_eq!(guided.len(), kinds);
+        assert!(guided.values().sum::<usize>() >= 2 * unguided.values().sum::<usize>());
+    }
+
+    #[test]
+    fn guided_tables_have_chains_of_dependent_bets() {
+        compare_modes(Chains::AT_TABLE, 1_024, |input| {
+            let mut chains = Chains::default();
+            craps::play(input, |table| chains.observe(table)).unwrap();
+            chains
+        });
+    }
+
+    #[test]
+    fn guided_transactions_have_chains_of_dependent_operations() {
+        compare_modes(Chains::AT_TABLE + 1, 512, |input| {
+            let (mut chains, mut applicants) = (Chains::default(), 0);
+            let played = transactions::play(input, |model| {
+                if let Some(table) = model.tables.get(&TableId(1)) {
+                    chains.observe(&table.game);
+                }
+                if model.applicants.len() < applicants {
+                    chains.found.insert("applicant removed");
+                }
+                applicants = model.applicants.len();
+            });
+            assert_eq!(played, Ok(()));
+            chains
+        });
+    }
+}
