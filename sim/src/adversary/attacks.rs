@@ -31,7 +31,7 @@ const STUFFED_BLOCKS: u32 = 60;
 const VOTE_BURST: u64 = 16;
 
 /// Costly requests in a burst.
-const REQUEST_BURST: usize = 128;
+pub(super) const REQUEST_BURST: usize = 128;
 
 /// The pending corruption of a frame.
 #[derive(Debug)]

@@ -37,6 +37,8 @@ mod tables;
 mod tests;
 mod twin_nodes;
 mod twins;
+#[cfg(test)]
+mod unlimited;
 mod urgency;
 
 use std::collections::{BTreeMap, VecDeque};
