@@ -1,31 +1,15 @@
 //! Besides libFuzzer's flags, this program takes `--sweep=DIRECTORY` and `--shrink=FILE` for the
-//! scripts of those names, `--lazy` for `fuzz/lines`, and `--alone` to fuzz with one live node.
+//! scripts of those names, and `--alone` to fuzz with one live node.
 
 #![no_main]
 
 use std::path::Path;
 use std::sync::LazyLock;
-use std::{env, fmt, fs, io, panic, process};
+use std::{env, fs, io, process};
 
-use bitcraps_sim::fuzzing::peer;
-use libfuzzer_sys::arbitrary::{self, Arbitrary, Unstructured};
+use bitcraps_sim::fuzzing::{explain, peer};
 
 static IS_ALONE: LazyLock<bool> = LazyLock::new(|| flag("--alone").is_some());
-
-/// An input that `cargo fuzz fmt` prints as steps.
-struct Input<'a>(&'a [u8]);
-
-impl<'a> Arbitrary<'a> for Input<'a> {
-    fn arbitrary(bytes: &mut Unstructured<'a>) -> arbitrary::Result<Self> {
-        bytes.bytes(bytes.len()).map(Self)
-    }
-}
-
-impl fmt::Debug for Input<'_> {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&peer::story(self.0))
-    }
-}
 
 fn flag(name: &str) -> Option<String> {
     env::args().find_map(|it| it.strip_prefix(name).map(str::to_owned))
@@ -38,16 +22,12 @@ fn sweep(directory: &str) -> io::Result<()> {
 }
 
 fn shrink(file: &str) -> io::Result<()> {
-    panic::set_hook(Box::new(|_| {}));
     let input = peer::shrink(&fs::read(file)?).ok_or(io::Error::other("it does not fail"))?;
-    drop(panic::take_hook());
-    println!("{}", peer::story(&input));
+    println!("{}", explain(peer::run, &input));
     fs::write(format!("{file}.min"), input)
 }
 
 fn init() {
-    // libfuzzer-sys's hook would abort before the steps are added to a panic.
-    drop(panic::take_hook());
     survey();
     for (name, command) in [("--sweep=", sweep as fn(&str) -> _), ("--shrink=", shrink)] {
         if let Some(path) = flag(name) {
@@ -56,12 +36,10 @@ fn init() {
         }
     }
     // Prepares the situations, so that their coverage is not credited to an input.
-    if flag("--lazy").is_none() {
-        peer::story(&[]);
-    }
+    peer::run(&[]);
 }
 
-libfuzzer_sys::fuzz_target!(init: init(), |input: Input| peer::run(input.0));
+bitcraps_fuzz::explained_target!(peer::run, init: init());
 
 libfuzzer_sys::fuzz_mutator!(|bytes: &mut [u8], size: usize, max_size: usize, seed: u32| {
     let mutant = peer::mutate(&bytes[..size], seed, *IS_ALONE);

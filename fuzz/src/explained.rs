@@ -3,7 +3,11 @@
 /// Defines a fuzz target whose inputs `cargo fuzz fmt` prints as steps.
 #[macro_export]
 macro_rules! explained_target {
+    // Fills caches first, so that their coverage is not credited to an input.
     ($body:path) => {
+        $crate::explained_target!($body, init: $body(&[]));
+    };
+    ($body:path, init: $init:expr) => {
         use libfuzzer_sys::arbitrary;
 
         struct Input<'a>(&'a [u8]);
@@ -24,7 +28,6 @@ macro_rules! explained_target {
             }
         }
 
-        // Fills caches first, so that their coverage is not credited to an input.
-        libfuzzer_sys::fuzz_target!(init: $body(&[]), |input: Input<'_>| $body(input.0));
+        libfuzzer_sys::fuzz_target!(init: $init, |input: Input<'_>| $body(input.0));
     };
 }

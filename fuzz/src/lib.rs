@@ -8,7 +8,7 @@ use bitcraps_protocol::fuzzing::{SIGNATURES, TARGETS, Target};
 /// Returns all targets.
 pub fn targets() -> impl Iterator<Item = Target> {
     let targets = TARGETS.into_iter().chain([SIGNATURES]);
-    #[cfg(feature = "drivers")]
+    #[cfg(feature = "simulator")]
     let targets = targets
         // The fuzzer runs these instead of the core's targets of the same names.
         .map(|core| {
@@ -16,6 +16,9 @@ pub fn targets() -> impl Iterator<Item = Target> {
             with_oracle.find(|target| target.name == core.name).unwrap_or(core)
         })
         .chain(bitcraps_sim::fuzzing::TARGETS)
+        .chain([bitcraps_sim::fuzzing::peer::TARGET]);
+    #[cfg(feature = "drivers")]
+    let targets = targets
         .chain(bitcraps_host::fuzzing::TARGETS)
         .chain(bitcraps_smol::fuzzing::TARGETS);
     targets

@@ -245,7 +245,7 @@ pub(crate) fn execute_alone(
         world.told = watch.told;
         world.set_threads(threads);
         if tests == SideTests::None {
-            world.checks.skip_differential_tests();
+            world.checks.only_observe();
         }
         if let Some(path) = watch.trace {
             let file = File::create(path).expect("the trace file can be created");

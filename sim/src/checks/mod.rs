@@ -173,6 +173,11 @@ impl Checks {
         }
     }
 
+    /// Leaves out the differential tests and the forged proofs, like [`passive`](Self::passive).
+    pub(crate) fn only_observe(&mut self) {
+        (self.differential, self.forgeries) = (None, None);
+    }
+
     /// Scales down a group of the oracle's limits.
     pub(crate) fn scale_down(&mut self, group: LimitGroup) {
         self.oracle.scale_down(group);

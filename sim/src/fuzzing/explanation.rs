@@ -16,7 +16,7 @@ thread_local! {
 /// Runs an input of one of this crate's targets. Returns its situation, its steps and the broken
 /// rule, if any, as lines of text.
 pub fn explain(target: fn(&[u8]), bytes: &[u8]) -> String {
-    let (result, lines) = transcript::record(|| catch(target, bytes));
+    let (result, lines) = transcript::record(|| catch(|| target(bytes)));
     render(lines, result.err().as_deref())
 }
 
@@ -26,8 +26,8 @@ pub(super) fn run_explained(body: fn(&[u8]), bytes: &[u8]) {
     if IS_CATCHING.get() {
         return body(bytes);
     }
-    let Err(rule) = catch(body, bytes) else { return };
-    let (_, lines) = transcript::record(|| catch(body, bytes));
+    let Err(rule) = catch(|| body(bytes)) else { return };
+    let (_, lines) = transcript::record(|| catch(|| body(bytes)));
     // The fuzzer saves no file for the empty input with which a target initialises.
     let input = if bytes.is_empty() { "The empty input" } else { "The input" };
     eprintln!("{input} fails:\n{}", render(lines, Some(&rule)));
@@ -36,9 +36,9 @@ pub(super) fn run_explained(body: fn(&[u8]), bytes: &[u8]) {
     panic!("the failure does not repeat: {rule}");
 }
 
-/// Runs an input, and returns the message of its panic. Skips the existing panic hook meanwhile,
+/// Runs `body`, and returns the message of its panic. Skips the existing panic hook meanwhile,
 /// because the fuzzer's hook aborts the process.
-fn catch(body: fn(&[u8]), bytes: &[u8]) -> Result<(), String> {
+pub(super) fn catch<T>(body: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let previous = panic::take_hook();
@@ -47,9 +47,9 @@ fn catch(body: fn(&[u8]), bytes: &[u8]) -> Result<(), String> {
             false => previous(info),
         }));
     });
-    IS_CATCHING.set(true);
-    let result = panic::catch_unwind(|| body(bytes));
-    IS_CATCHING.set(false);
+    let was_catching = IS_CATCHING.replace(true);
+    let result = panic::catch_unwind(panic::AssertUnwindSafe(body));
+    IS_CATCHING.set(was_catching);
     result.map_err(|panic| panic_message(panic.as_ref()))
 }
 

@@ -64,6 +64,8 @@ impl ser::Serializer for ToValue {
         serialize_i16(number: i16) => Self.serialize_u16((number << 1 ^ number >> 15) as u16);
         serialize_i32(number: i32) => Self.serialize_u32((number << 1 ^ number >> 31) as u32);
         serialize_i64(number: i64) => Self.serialize_u64((number << 1 ^ number >> 63) as u64);
+        serialize_u128(number: u128) => Self.serialize_u64(number.try_into().or(Err(fmt::Error))?);
+        serialize_i128(number: i128) => Self.serialize_i64(number.try_into().or(Err(fmt::Error))?);
         serialize_f32(_: f32) => Err(fmt::Error);
         serialize_f64(_: f64) => Err(fmt::Error);
         serialize_char(letter: char) => Self.serialize_str(&letter.to_string());

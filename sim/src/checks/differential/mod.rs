@@ -16,7 +16,7 @@ use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::identity::{Epoch, Keypair, ProofOfWork};
 use bitcraps_protocol::rng::Rng;
 
-use super::{Check, Checks, Verdict};
+use super::{Check, Verdict};
 use crate::oracle::{Oracle, same, standard_rules};
 use crate::report::transcript;
 use crate::world::SimNode;
@@ -46,7 +46,6 @@ pub(super) struct Differential {
     identities: Vec<(Keypair, ProofOfWork)>,
     due: Height,
     epoch: Epoch,
-    is_enabled: bool,
     /// Whether a test has redrawn a frozen roll since this was last reset.
     pub(super) has_redrawn: bool,
 }
@@ -72,13 +71,6 @@ impl Draws<'_> {
     }
 }
 
-impl Checks {
-    /// Leaves out the differential tests. The oracle still checks every final block.
-    pub(crate) const fn skip_differential_tests(&mut self) {
-        self.differential.is_enabled = false;
-    }
-}
-
 impl Differential {
     pub(super) fn new(genesis: &Genesis, nodes: &[SimNode]) -> Self {
         let identities = nodes.iter().take(ACTORS).map(|it| (it.keypair.clone(), it.proof));
@@ -88,7 +80,6 @@ impl Differential {
             identities: identities.collect(),
             due,
             epoch,
-            is_enabled: true,
             has_redrawn: false,
         }
     }
@@ -97,7 +88,7 @@ impl Differential {
     pub(super) fn state(&mut self, oracle: &Oracle, state: &State) -> Verdict {
         let (height, model) = (oracle.height(), oracle.model());
         let is_new_epoch = model.epoch != self.epoch && model.epoch.0 <= EPOCHS;
-        if !self.is_enabled || height < self.due && !is_new_epoch {
+        if height < self.due && !is_new_epoch {
             return Ok(());
         }
         (self.due, self.epoch) = (Height(height.0.max(1) * HEIGHT_FACTOR), model.epoch);

@@ -15,6 +15,7 @@ use super::net::{LATENCY, Net};
 use super::play::PLAYS;
 use super::stage::Moment;
 use crate::adversary::fields::Value;
+use crate::report::transcript;
 
 /// The number of events after which an input's waits end at once.
 const MAX_EVENTS: usize = 600;
@@ -24,13 +25,8 @@ const BURST_LENGTH: u64 = 70;
 /// The longest wait for the neighbour's next message of a kind.
 const NEXT_TIMEOUT: Duration = Duration::from_millis(60);
 
-/// The record of an input's run, which is kept only on request.
-#[derive(Debug, Default)]
-pub(super) struct Story {
-    pub(super) lines: Vec<String>,
-    /// Each message that was delivered, with its receiver and the fault that this found.
-    pub(super) deliveries: Vec<(&'static str, Role, Option<Fault>)>,
-}
+/// The kind of a delivered message, its receiver, and the fault that the receiver has found.
+pub(super) type Delivery = (&'static str, Role, Option<Fault>);
 
 struct Attack<'a> {
     net: Net,
@@ -39,24 +35,26 @@ struct Attack<'a> {
     receivers: Vec<usize>,
     /// Whether anything has happened besides messages that were rejected.
     has_effect: bool,
-    story: Option<&'a mut Story>,
+    deliveries: Vec<Delivery>,
 }
 
-pub(super) fn run(moment: &Moment, input: &Input, story: Option<&mut Story>) {
+pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
     let (victim, mut net) = (moment.receivers[0], moment.net.clone());
     (net.alone, net.events) = (input.is_alone.then_some(victim), 0);
     let (held, receivers) = (Cow::Borrowed(moment.held.value()), moment.receivers.clone());
-    let mut attack = Attack { net, moment, held, receivers, has_effect: false, story };
-    attack.tell(|it| {
-        let (kind, plan) = (moment.held.message.kind(), &it.net.plan);
+    let mut attack =
+        Attack { net, moment, held, receivers, has_effect: false, deliveries: Vec::new() };
+    transcript::situation(|| {
+        let (kind, plan) = (moment.held.message.kind(), &attack.net.plan);
         let alone = format!("; only {} runs", plan.name(victim));
         let alone = if input.is_alone { &alone } else { "" };
-        let (neighbour, receivers) = (plan.name(plan.neighbour), it.names(&it.receivers));
-        format!("{}\n{neighbour} holds back its {kind} to {receivers}{alone}", moment.scene)
+        let (neighbour, receivers) = (plan.name(plan.neighbour), attack.names(&attack.receivers));
+        format!("{}\n      {neighbour} holds back its {kind} to {receivers}{alone}", moment.scene)
     });
     for step in &input.steps {
         if step.verb == Verb::Settle && !input.is_alone {
-            return attack.settle(victim, step.subject);
+            attack.settle(victim, step.subject);
+            return attack.deliveries;
         }
         attack.step(*step);
     }
@@ -64,6 +62,7 @@ pub(super) fn run(moment: &Moment, input: &Input, story: Option<&mut Story>) {
         attack.wait(LATENCY * FINAL_HOPS);
     }
     attack.net.inspect(victim);
+    attack.deliveries
 }
 
 /// Returns the duration that a byte selects: mostly a few hops, and at most a minute.
@@ -75,22 +74,6 @@ fn duration(byte: u8) -> Duration {
 }
 
 impl Attack<'_> {
-    fn tell(&mut self, line: impl FnOnce(&Self) -> String) {
-        if let Some(story) = self.story.take() {
-            story.lines.push(line(self));
-            self.story = Some(story);
-        }
-    }
-
-    /// Continues the last line of the story.
-    fn remark(&mut self, remark: impl FnOnce(&Self) -> String) {
-        self.tell(remark);
-        if let Some(Story { lines, .. }) = &mut self.story {
-            let joined = lines.split_off(lines.len() - 2).join("\n       ");
-            lines.push(joined);
-        }
-    }
-
     fn names(&self, nodes: &[usize]) -> String {
         Vec::from_iter(nodes.iter().map(|node| self.net.plan.name(*node))).join(", ")
     }
@@ -108,14 +91,14 @@ impl Attack<'_> {
         match step.verb {
             Verb::Send => self.send(step, &receivers),
             Verb::Edit => {
-                self.tell(|_| "the neighbour changes the held message".into());
+                transcript::step(|| "the neighbour changes the held message".into());
                 self.held = Cow::Owned(self.changed(step.change));
             }
             Verb::SendNewest | Verb::SendOldest | Verb::Hold => {
                 let is_oldest = step.verb == Verb::SendOldest;
                 let Some(sample) = self.moment.samples.get(kind, is_oldest) else { return };
                 let age = if is_oldest { "oldest" } else { "newest" };
-                self.tell(|_| {
+                transcript::step(|| {
                     format!("the neighbour takes the {age} {kind} that it has overheard")
                 });
                 self.held = Cow::Borrowed(sample.value());
@@ -130,14 +113,14 @@ impl Attack<'_> {
             }
             Verb::Burst | Verb::Flood => self.flood(step, receivers[0]),
             Verb::Withhold => {
-                self.tell(|_| format!("the neighbour sends no further {kind}"));
+                transcript::step(|| format!("the neighbour sends no further {kind}"));
                 self.net.withheld.push(kind);
             }
             Verb::Wait => self.wait(duration(step.subject)),
             Verb::Play => {
                 let (play, other) =
                     (PLAYS[usize::from(step.subject) % PLAYS.len()], any_node(step.change.value));
-                self.tell(|_| {
+                transcript::step(|| {
                     format!("the user of {} acts: {play:?} (other user: {other})", plan.name(node))
                 });
                 self.net.play(node, play, other);
@@ -148,7 +131,9 @@ impl Attack<'_> {
                     if step.verb == Verb::Relink { plan.neighbour } else { any_node(step.subject) };
                 let opens = step.verb == Verb::Relink || self.net.link(node, other).is_none();
                 let change = if opens { "gets a new link" } else { "loses its link" };
-                self.tell(|_| format!("{} {change} to {}", plan.name(node), plan.name(other)));
+                transcript::step(|| {
+                    format!("{} {change} to {}", plan.name(node), plan.name(other))
+                });
                 self.net.disconnect(node, other);
                 if opens {
                     self.net.connect(node, other);
@@ -156,7 +141,7 @@ impl Attack<'_> {
                 }
             }
             Verb::Restart => {
-                self.tell(|_| format!("{} crashes and restarts", plan.name(node)));
+                transcript::step(|| format!("{} crashes and restarts", plan.name(node)));
                 self.net.restart(node);
                 self.has_effect = true;
             }
@@ -165,14 +150,16 @@ impl Attack<'_> {
     }
 
     fn wait(&mut self, span: Duration) {
-        self.tell(|_| format!("up to {span:?} pass"));
+        transcript::step(|| format!("up to {span:?} pass"));
         let end = self.net.now + span;
         while self.net.events < MAX_EVENTS && self.net.step(end) {}
     }
 
     /// Runs until the neighbour sends a message of this kind, or of any, and holds that.
     fn intercept(&mut self, kind: Option<&str>) -> bool {
-        self.tell(|_| format!("the neighbour waits for its next {}", kind.unwrap_or("message")));
+        transcript::step(|| {
+            format!("the neighbour waits for its next {}", kind.unwrap_or("message"))
+        });
         let (end, net) = (self.net.now + NEXT_TIMEOUT, &mut self.net);
         loop {
             if let Some((from, to, frame)) =
@@ -196,10 +183,10 @@ impl Attack<'_> {
         }
     }
 
-    fn changed(&mut self, change: Change) -> Value {
+    fn changed(&self, change: Change) -> Value {
         let mut value = self.held.clone().into_owned();
         if let Some(edit) = change.apply(&mut value, &self.moment.samples) {
-            self.remark(|it| edits::describe(&it.held, change.index_in(&it.held), &edit));
+            transcript::detail(|| edits::describe(&self.held, change.index_in(&self.held), &edit));
         }
         value
     }
@@ -209,17 +196,17 @@ impl Attack<'_> {
     }
 
     fn send(&mut self, Step { change, signing, .. }: Step, receivers: &[usize]) {
-        self.tell(|it| {
+        transcript::step(|| {
             format!(
                 "it sends the {} to {}{}",
-                it.held_kind(),
-                it.names(receivers),
+                self.held_kind(),
+                self.names(receivers),
                 signing.description()
             )
         });
         let value = self.changed(change);
         let Some((message, signatures)) = self.net.forger().finish(value, signing) else {
-            return self.remark(|_| "that is no message, so nothing is sent".into());
+            return transcript::detail(|| "that is no message, so nothing is sent".into());
         };
         for node in receivers {
             self.deliver(&message, *node, signing == Signing::Invalid && signatures > 0);
@@ -229,15 +216,15 @@ impl Attack<'_> {
     fn flood(&mut self, step: Step, node: usize) {
         let origin = Origin::ALL[usize::from(step.subject) % Origin::ALL.len()];
         let index = step.change.index_in(&self.held);
-        self.tell(|it| {
-            let (kind, path) = (it.held_kind(), edits::path_of(&it.held, index));
+        transcript::step(|| {
+            let (kind, path) = (self.held_kind(), edits::path_of(&self.held, index));
             let length = match step.verb {
                 Verb::Flood => format!("ever more copies of the {kind}{}", origin.description()),
                 _ => format!("{BURST_LENGTH} copies of the {kind}"),
             };
             format!(
                 "it sends {} {length}, counting {path} up{}",
-                it.names(&[node]),
+                self.names(&[node]),
                 step.signing.description()
             )
         });
@@ -270,11 +257,11 @@ impl Attack<'_> {
             _ => None,
         });
         self.has_effect |= fault.is_none();
-        if let Some(story) = &mut self.story {
-            story.deliveries.push((message.kind(), self.net.plan.roles[node], fault));
-        }
+        self.deliveries.push((message.kind(), self.net.plan.roles[node], fault));
         if let Some(fault) = fault {
-            self.remark(|it| format!("{} penalises the neighbour: {fault:?}", it.names(&[node])));
+            transcript::detail(|| {
+                format!("{} penalises the neighbour: {fault:?}", self.names(&[node]))
+            });
         }
         if let Some(before) = before {
             self.net.check_no_effect(message, node, &before, &actions);
@@ -283,12 +270,12 @@ impl Attack<'_> {
 
     fn settle(&mut self, player: usize, choice: u8) {
         let neighbour = self.net.plan.neighbour;
-        if self.moment.needs_neighbour {
+        if self.moment.may_stall {
             return;
         }
         self.wait(LATENCY * FINAL_HOPS);
         let verb = ["leaves", "stays", "falls silent"][usize::from(choice % 3)];
-        self.tell(|_| {
+        transcript::step(|| {
             format!("the neighbour {verb}, all honest nodes are linked, and a user bets")
         });
         match choice % 3 {

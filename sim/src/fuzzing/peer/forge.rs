@@ -57,7 +57,7 @@ impl Signing {
 
 /// Returns the fields of a message, including those inside its bodies, transactions and records.
 pub(super) fn unpack(message: &Message) -> Value {
-    let mut value = Value::of(message).expect("messages have no floats");
+    let mut value = Value::of(message).expect("its numbers fit 64 bits");
     unpack_parts(&mut value);
     value
 }

@@ -163,6 +163,9 @@ impl Host {
                 Process::Relay(Box::new(Relay::simulated(setup, &simulation, now)))
             }
         });
+        if self.journal_state == JournalState::Accepted {
+ self.journal_state = JournalState::Known;
+}
         Ok(begins.0 as usize)
     }
 

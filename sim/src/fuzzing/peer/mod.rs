@@ -22,7 +22,6 @@ mod stage;
 mod sweep;
 mod watch;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::LazyLock;
 
 use bitcraps_protocol::fuzzing::Target;
@@ -30,7 +29,8 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaws;
 use bitcraps_protocol::wire::Hash;
 
-use attack::Story;
+use super::explanation::{catch, run_explained};
+use attack::Delivery;
 use input::{Input, Step};
 use situations::SITUATIONS;
 use stage::{Moment, Situation};
@@ -44,14 +44,9 @@ static MOMENTS: LazyLock<Result<Moments, String>> =
 /// The moments of each situation.
 struct Moments(Vec<Vec<Moment>>);
 
-/// Runs an input. If it breaks a rule, panics with its [`story`].
+/// Runs an input. If it breaks a rule, prints its steps and panics.
 pub fn run(bytes: &[u8]) {
-    assert!(moments().failure(&Input::decode(bytes), None).is_none(), "{}", story(bytes));
-}
-
-/// Runs an input, and describes its situation, its steps and the rule that it breaks.
-pub fn story(bytes: &[u8]) -> String {
-    MOMENTS.as_ref().map_or_else(String::clone, |it| it.story(&Input::decode(bytes)))
+    run_explained(|bytes| drop(moments().run(&Input::decode(bytes))), bytes);
 }
 
 /// Returns the simplest input that it finds to break the same rule, or `None` if this one passes.
@@ -82,32 +77,17 @@ fn moments() -> &'static Moments {
     MOMENTS.as_ref().unwrap_or_else(|failure| panic!("{failure}"))
 }
 
-/// Returns the result of `body`, or the message of its panic.
-fn caught<T>(body: impl FnOnce() -> T) -> Result<T, String> {
-    catch_unwind(AssertUnwindSafe(body)).map_err(|panic| {
-        let text = || panic.downcast_ref::<&str>().map(|it| (*it).to_owned());
-        let message = || panic.downcast_ref::<String>().cloned().or_else(text).unwrap_or_default();
-        panic
-            .downcast_ref::<watch::Broken>()
-            .map_or_else(|| format!("panic: {}", message()), |it| it.0.clone())
-    })
-}
-
 impl Moments {
     fn prepare(situations: &[Situation], flaws: Flaws) -> Result<Self, String> {
         let (mut stages, mut failures) = (Vec::new(), String::new());
         for situation in situations {
-            match caught(|| situation.play(flaws)) {
+            match catch(|| situation.play(flaws)) {
                 Ok(stage) => stages.push(stage),
-                Err(rule) => {
-                    failures += &format!("\nsituation: {}\nbroken rule: {rule}", situation.name)
-                }
+                Err(rule) => failures += &format!("\n  in {}: {rule}", situation.name),
             }
         }
         if !failures.is_empty() {
-            return Err(format!(
-                "the empty input fails, while its situation is prepared{failures}"
-            ));
+            return Err(format!("a script fails without any attack{failures}"));
         }
         let exported = Vec::from_iter(stages.iter().map(|stage| stage.samples.exported()));
         for (index, stage) in stages.iter_mut().enumerate() {
@@ -126,28 +106,13 @@ impl Moments {
         chosen.unwrap_or(&all[nth % all.len()])
     }
 
-    /// Runs an input, and returns the rule that it breaks.
-    fn failure(&self, input: &Input, story: Option<&mut Story>) -> Option<String> {
-        caught(|| attack::run(self.start_of(input), input, story)).err()
-    }
-
-    fn story(&self, input: &Input) -> String {
-        let mut story = Story::default();
-        let failure = self.failure(input, Some(&mut story));
-        let mut lines =
-            Vec::from_iter(story.lines.iter().enumerate().map(|(number, line)| match number {
-                0 => format!("situation: {line}"),
-                _ => format!("{number:3}. {line}"),
-            }));
-        lines.push(
-            failure.map_or_else(|| "no rule is broken".into(), |it| format!("broken rule: {it}")),
-        );
-        lines.join("\n")
+    fn run(&self, input: &Input) -> Vec<Delivery> {
+        attack::run(self.start_of(input), input)
     }
 
     fn shrink(&self, mut input: Input) -> Option<Input> {
         let rule = |input: &Input| {
-            let failure = self.failure(input, None)?;
+            let failure = catch(|| self.run(input)).err()?;
             Some(String::from_iter(failure.chars().filter(|it| it.is_alphabetic()).take(32)))
         };
         let broken = rule(&input)?;

@@ -164,7 +164,7 @@ fn latecomers(stage: &mut Stage) {
     }
     stage.play(HOST, &[Rotate, Sit, Pay, Pay, Pay, Pay]);
     stage.roll();
-    stage.until("a snapshot", |net| net.tip(HOST).is_some_and(|it| it.height.0 > 34));
+    stage.play(HOST, &[Pay; 10]);
     stage.scene(
         "the neighbour downloads the state",
         "Hello AskRotation AskEnds AskSnapshot AskPart",
@@ -375,15 +375,19 @@ fn restored_host(stage: &mut Stage) {
 fn restored_pair(stage: &mut Stage) {
     stage.found(3);
     go_back(stage, &[0, 1]);
+    stage.may_stall = true;
     stage.scene(
         "the neighbour is their only peer",
         "Status Decided Testimony Inquiry Answer Nullify",
     );
-    for node in [0, 1] {
-        stage.net.host(node).journal_state = JournalState::Accepted;
-        stage.join(node, &[2]);
+    for journal_state in [JournalState::Known, JournalState::Accepted] {
+        for node in [0, 1] {
+            stage.net.stop(node);
+            stage.net.host(node).journal_state = journal_state;
+            stage.join(node, &[2]);
+        }
+        stage.wait(500);
     }
-    stage.wait(500);
     stage.play(HOST, &[SetName]);
 }
 
@@ -392,7 +396,7 @@ fn lost_journal(stage: &mut Stage) {
     stage.play(HOST, &[Pay]);
     for (scene, node) in [("it asks for the view", 2), ("the neighbour asks for the view", 3)] {
         stage.scene(scene, "Inquiry Testimony Answer Notarization");
-        stage.needs_neighbour = node != 3;
+        stage.may_stall = node != 3;
         let host = stage.net.host(node);
         (host.durable, host.journal_state) = (0, JournalState::Lost);
         stage.net.stop(node);

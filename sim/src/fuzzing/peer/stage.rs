@@ -38,8 +38,8 @@ pub(super) struct Moment {
     pub(super) samples: Samples,
     /// The paths of the held message that no earlier moment of the scene has for this role.
     pub(super) new_paths: BTreeSet<Path>,
-    /// Whether more validators are faulty than play can tolerate without the neighbour.
-    pub(super) needs_neighbour: bool,
+    /// Whether play needs the neighbour, or an operator, because other validators have lost votes.
+    pub(super) may_stall: bool,
 }
 
 /// A network and the script that it plays.
@@ -58,7 +58,7 @@ pub(super) struct Stage {
     pub(super) net: Net,
     pub(super) moments: Vec<Moment>,
     pub(super) samples: Samples,
-    pub(super) needs_neighbour: bool,
+    pub(super) may_stall: bool,
     name: &'static str,
     scene: &'static str,
     kinds: Vec<u8>,
@@ -115,7 +115,7 @@ impl Situation {
             net: Net::new(plan, roles.iter().map(host).collect()),
             moments: Vec::new(),
             samples: Samples::default(),
-            needs_neighbour: false,
+            may_stall: false,
             name,
             scene: "",
             kinds: Vec::new(),
@@ -157,7 +157,7 @@ impl Stage {
                         held,
                         samples: self.samples.clone(),
                         new_paths,
-                        needs_neighbour: self.needs_neighbour,
+                        may_stall: self.may_stall,
                     });
                 }
             }

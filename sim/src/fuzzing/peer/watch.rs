@@ -24,9 +24,6 @@ use super::net::Net;
 use crate::checks::{Check, Checks, Heard};
 use crate::plan::Roles;
 
-/// The payload with which a failed check unwinds.
-pub(super) struct Broken(pub(super) String);
-
 /// The facts that the checks have collected.
 #[derive(Clone, Debug)]
 pub(super) struct Watch {
@@ -69,10 +66,9 @@ impl Watch {
 }
 
 impl Net {
-    /// Ends the input. The caller of the input adds its steps to the message.
+    #[track_caller]
     pub(super) fn fail(&self, check: Check, node: usize, message: &str) -> ! {
-        let message = format!("{check} at {}: {message}", self.plan.name(node));
-        std::panic::resume_unwind(Box::new(Broken(message)))
+        panic!("{check} at {}: {message}", self.plan.name(node))
     }
 
     pub(super) fn watch(&mut self) -> &mut Watch {
@@ -95,6 +91,7 @@ impl Net {
         }
     }
 
+    #[track_caller]
     fn require(&self, holds: bool, check: Check, node: usize, message: impl FnOnce() -> String) {
         if !holds && node != self.plan.neighbour {
             self.fail(check, node, &message());
