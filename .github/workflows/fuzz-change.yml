@@ -1,0 +1,39 @@
+name: Fuzz a change
+
+on:
+  push:
+    branches: [main]
+    paths-ignore: ["**.md"]
+  pull_request:
+    paths-ignore: ["**.md"]
+
+permissions:
+  # The corpora are artifacts of fuzz-nightly.yml.
+  actions: read
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
+        with:
+          language: rust
+          sanitizer: address
+          github-token: ${{ github.token }}
+          # Choosing the affected targets would need a coverage build.
+          keep-unaffected-fuzz-targets: true
+      - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
+        with:
+          language: rust
+          sanitizer: address
+          github-token: ${{ github.token }}
+          mode: code-change
+          # Divided evenly among the targets, and includes loading.
+          fuzz-seconds: 1500
+          parallel-fuzzing: true

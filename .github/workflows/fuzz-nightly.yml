@@ -1,0 +1,46 @@
+name: Fuzz nightly
+
+on:
+  # Separate runs, because each uploads the corpora as artifacts with the same names.
+  schedule:
+    - cron: "23 0 * * *" # All targets.
+    - cron: "23 2 * * *" # Only `peer`.
+    - cron: "23 5 * * *" # Pruning.
+  workflow_dispatch:
+    inputs:
+      mode:
+        description: Fuzz, or prune the corpora
+        type: choice
+        options: [batch, prune]
+      targets:
+        description: Targets, separated by spaces (all by default)
+
+permissions:
+  # Each run downloads the corpora of the previous one.
+  actions: read
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}
+
+jobs:
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
+        with:
+          language: rust
+          sanitizer: address
+          github-token: ${{ github.token }}
+          keep-unaffected-fuzz-targets: true
+        env:
+          CFL_EXTRA_TARGETS: ${{ github.event.schedule == '23 2 * * *' && 'peer' || inputs.targets }}
+      - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
+        with:
+          language: rust
+          sanitizer: address
+          github-token: ${{ github.token }}
+          mode: ${{ github.event.schedule == '23 5 * * *' && 'prune' || inputs.mode || 'batch' }}
+          fuzz-seconds: 3600
+          parallel-fuzzing: true
