@@ -100,9 +100,11 @@ impl LightNode {
         }
     }
 
-    pub(super) fn drain_messenger(&mut self) {
-        let at = self.wall_clock();
+    /// Routes the messenger's outputs. Returns whether there were any.
+    pub(super) fn drain_messenger(&mut self) -> bool {
+        let (at, mut has_output) = (self.wall_clock(), false);
         while let Some(output) = self.messenger.poll(self.now, || at) {
+            has_output = true;
             match output {
                 Output::Send(link, direct_message) => {
                     self.unicast(link, &Packet::Letter(direct_message))
@@ -112,6 +114,7 @@ impl LightNode {
                 Output::Charge(..) => {}
             }
         }
+        has_output
     }
 
     fn finalized_time(&self) -> BlockTime {

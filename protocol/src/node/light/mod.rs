@@ -405,7 +405,9 @@ impl LightNode {
             while let Some(output) = self.mesh.poll() {
                 self.on_mesh(output);
             }
-            self.drain_messenger();
+            if self.drain_messenger() {
+                continue;
+            }
             if self.mesh.deadline().is_some_and(|deadline| deadline <= self.now) {
                 self.mesh.handle(self.now, mesh::Input::Tick);
                 continue;
