@@ -28,7 +28,6 @@ fn shrink(file: &str) -> io::Result<()> {
 }
 
 fn init() {
-    survey();
     for (name, command) in [("--sweep=", sweep as fn(&str) -> _), ("--shrink=", shrink)] {
         if let Some(path) = flag(name) {
             let result = command(&path).inspect_err(|error| eprintln!("{path}: {error}"));
@@ -47,4 +46,3 @@ libfuzzer_sys::fuzz_mutator!(|bytes: &mut [u8], size: usize, max_size: usize, se
     bytes[..size].copy_from_slice(&mutant[..size]);
     size
 });
-include!("/tmp/m/survey.rs");

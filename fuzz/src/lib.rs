@@ -18,9 +18,8 @@ pub fn targets() -> impl Iterator<Item = Target> {
         .chain(bitcraps_sim::fuzzing::TARGETS)
         .chain([bitcraps_sim::fuzzing::peer::TARGET]);
     #[cfg(feature = "drivers")]
-    let targets = targets
-        .chain(bitcraps_host::fuzzing::TARGETS)
-        .chain(bitcraps_smol::fuzzing::TARGETS);
+    let targets =
+        targets.chain(bitcraps_host::fuzzing::TARGETS).chain(bitcraps_smol::fuzzing::TARGETS);
     targets
 }
 

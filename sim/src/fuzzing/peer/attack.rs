@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use bitcraps_protocol::event::{Action, Event, Fault, Notice};
-use bitcraps_protocol::node::tap::Message;
+use bitcraps_protocol::node::tap::{Content, Message};
 
 use super::edits::{self, Change};
-use super::flood::Origin;
+use super::flood::{LENGTHS, Origin};
 use super::forge::{self, Forger, Signing};
 use super::input::{Input, Step, Verb};
 use super::kinds::{KINDS, Role, name_of};
@@ -15,6 +15,7 @@ use super::net::{LATENCY, Net};
 use super::play::PLAYS;
 use super::stage::Moment;
 use crate::adversary::fields::Value;
+use crate::checks::Check;
 use crate::report::transcript;
 
 /// The number of events after which an input's waits end at once.
@@ -36,14 +37,23 @@ struct Attack<'a> {
     /// Whether anything has happened besides messages that were rejected.
     has_effect: bool,
     deliveries: Vec<Delivery>,
+    /// The lines that each node has shown, by its life.
+    shown: Vec<(usize, u8, Content)>,
 }
 
 pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
     let (victim, mut net) = (moment.receivers[0], moment.net.clone());
     (net.alone, net.events) = (input.is_alone.then_some(victim), 0);
     let (held, receivers) = (Cow::Borrowed(moment.held.value()), moment.receivers.clone());
-    let mut attack =
-        Attack { net, moment, held, receivers, has_effect: false, deliveries: Vec::new() };
+    let mut attack = Attack {
+        net,
+        moment,
+        held,
+        receivers,
+        has_effect: false,
+        deliveries: Vec::new(),
+        shown: Vec::new(),
+    };
     transcript::situation(|| {
         let (kind, plan) = (moment.held.message.kind(), &attack.net.plan);
         let alone = format!("; only {} runs", plan.name(victim));
@@ -59,6 +69,7 @@ pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
         attack.step(*step);
     }
     if attack.has_effect {
+        attack.net.events = 0;
         attack.wait(LATENCY * FINAL_HOPS);
     }
     attack.net.inspect(victim);
@@ -172,7 +183,7 @@ impl Attack<'_> {
                         forms.find(|it| kind.is_none_or(|kind| it.kind() == kind))
                     {
                         self.held = Cow::Owned(forge::unpack(message));
-                        self.receivers = net.intercept(&frame);
+                        self.receivers = net.intercept(&frame, message.gossip.is_some());
                         return true;
                     }
                 }
@@ -229,17 +240,17 @@ impl Attack<'_> {
             )
         });
         let forger = Forger { node: None, ..self.net.forger() };
-        let nth = |count| {
+        let nth = |count, forger: Forger<'_>| {
             let mut value = self.held.clone().into_owned();
             let field = value.nth_mut(index)?;
             edits::counted(field, count).inspect(|edit| field.apply(edit));
             Some(forger.finish(value, step.signing)?.0)
         };
         if step.verb == Verb::Flood {
-            return self.net.flood(node, origin, nth);
+            return self.net.flood(node, origin, LENGTHS, nth);
         }
         if self.net.link(node, self.net.plan.neighbour).is_some() {
-            for message in Vec::from_iter((0..BURST_LENGTH).map_while(nth)) {
+            for message in Vec::from_iter((0..BURST_LENGTH).map_while(|count| nth(count, forger))) {
                 self.deliver(&message, node, false);
             }
         }
@@ -250,13 +261,22 @@ impl Attack<'_> {
         if self.net.hosts[node].deadline.is_some_and(|due| due <= self.net.now) {
             self.net.give(node, Event::Tick);
         }
+        let is_forged = is_forged || self.net.lacks_seal(message, node);
         let before = is_forged.then(|| self.net.progress(node));
         let Some(actions) = self.net.inject(message, node) else { return };
         let fault = actions.iter().find_map(|action| match action {
             Action::Notify(Notice::Misbehaved { fault, .. }) => Some(*fault),
             _ => None,
         });
-        self.has_effect |= fault.is_none();
+        self.has_effect |=
+            fault.is_none() || actions.iter().any(|it| matches!(it, Action::Persist { .. }));
+        if actions.iter().any(|it| matches!(it, Action::Notify(Notice::Said { .. }))) {
+            let line = (node, self.net.hosts[node].life, message.content.clone());
+            if self.shown.contains(&line) {
+                self.net.fail(Check::Client, node, "it shows a replayed line again");
+            }
+            self.shown.push(line);
+        }
         self.deliveries.push((message.kind(), self.net.plan.roles[node], fault));
         if let Some(fault) = fault {
             transcript::detail(|| {

@@ -9,6 +9,8 @@ use crate::adversary::fields::{Edit, Kind, Value};
 pub(super) const BORROW: u8 = 1;
 /// The edit that sets the highest number, or makes a list long.
 pub(super) const MAXIMUM: u8 = 2;
+/// The edit that empties a list.
+pub(super) const EMPTY: u8 = 4;
 /// The sweep tries the edits below this number. The others depend on [`Change::value`].
 pub(super) const BOUNDARIES: u8 = 10;
 const EDITS: u8 = 13;
@@ -106,7 +108,7 @@ fn of_list(parts: &[Value], edit: u8, value: usize) -> Option<Edit> {
     let at = value % parts.len();
     Some(match edit {
         MAXIMUM => Edit::Resize(longest.min(64)),
-        4 => Edit::Resize(0),
+        EMPTY => Edit::Resize(0),
         5 => Edit::Remove(at),
         6 => Edit::Resize(parts.len() - 1),
         7 => Edit::Insert(at, parts[at].clone()),

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bitcraps_protocol::event::{Action, Direction, Event, LinkId, LinkKind};
-use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
+use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::node::{LightEvent, LightOutput};
 use bitcraps_protocol::rng::Rng;
@@ -13,22 +13,29 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 use bytes::Bytes;
 
+use super::forge::Forger;
 use super::host::Process;
 use super::net::{MTU, Net, endpoint};
 use crate::checks::memory::{bytes_of, check_flood};
 
 /// The lengths of the shortest and the longest flood. Every limit must be reached within a tenth of
 /// the longest.
-const LENGTHS: (u64, u64) = (20, 200_000);
+pub(super) const LENGTHS: (u64, u64) = (20, 200_000);
 /// Within the rate limits of a link.
 const INTERVAL: Duration = Duration::from_micros(250);
 
-/// The links on which the messages of a flood arrive.
+const SLOW_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The way in which the messages of a flood arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
     OneLink,
     NewLinks,
     NewIdentities,
+    /// One link, slowly enough to pass the rate limits of authors.
+    Slow,
+    /// One link, whose replies the flooder never reads.
+    Deaf,
 }
 
 struct Flooded {
@@ -36,14 +43,18 @@ struct Flooded {
     now: Time,
     /// The flooder's link, while it is open.
     link: Option<LinkId>,
+    is_deaf: bool,
 }
 
 impl Origin {
-    pub(super) const ALL: [Self; 3] = [Self::OneLink, Self::NewLinks, Self::NewIdentities];
+    pub(super) const ALL: [Self; 5] =
+        [Self::OneLink, Self::NewLinks, Self::NewIdentities, Self::Slow, Self::Deaf];
 
     pub(super) const fn description(self) -> &'static str {
         match self {
             Self::OneLink => "",
+            Self::Slow => ", one every two seconds",
+            Self::Deaf => ", reading no reply",
             Self::NewLinks => ", each on a new link",
             Self::NewIdentities => ", each from a new identity",
         }
@@ -51,39 +62,56 @@ impl Origin {
 }
 
 impl Net {
-    /// Checks that a flood of `message(0)`, `message(1)`, … takes a limited amount of memory.
+    /// Checks that a flood of numbered messages takes a limited amount of memory.
     pub(super) fn flood(
         &self,
         node: usize,
         origin: Origin,
-        message: impl Fn(u64) -> Option<Message>,
+        lengths: (u64, u64),
+        message: impl Fn(u64, Forger<'_>) -> Option<Message>,
     ) {
         let (Some(process), plan) = (&self.hosts[node].process, &self.plan) else { return };
         let (network, bits) = (plan.genesis.network(), plan.genesis.proof_of_work_bits);
         let held_after = |length| {
             let link = self.link(node, plan.neighbour);
-            let mut flooded = Flooded { process: process.clone(), now: self.now, link };
-            let mut from = plan.addresses[plan.neighbour];
+            let mut flooded = Flooded {
+                process: process.clone(),
+                now: self.now,
+                link,
+                is_deaf: origin == Origin::Deaf,
+            };
+            // Otherwise their timeouts would free memory in the middle of the flood.
+            for peer in self
+                .peers(node)
+                .into_iter()
+                .filter(|it| origin == Origin::Slow && *it != plan.neighbour)
+            {
+                self.link(node, peer).map(|link| flooded.give(Event::LinkDown { link }));
+            }
+            let neighbour = Forger { node: None, ..self.forger() };
             for count in 0..length {
-                flooded.now = flooded.now + INTERVAL;
-                if origin == Origin::NewIdentities {
-                    let peer = PeerId(Hash::of("bitcraps-sim 2027 flooder", &count).0);
-                    from = Address { peer, proof: ProofOfWork::mine(peer, bits) };
-                }
-                if origin != Origin::OneLink {
-                    let identity = LocalIdentity::in_the_clear(from, network, bits);
+                flooded.now =
+                    flooded.now + if origin == Origin::Slow { SLOW_INTERVAL } else { INTERVAL };
+                let stranger = (origin == Origin::NewIdentities)
+                    .then(|| Keypair::from_seed(Hash::of("bitcraps-sim 2027 flooder", &count).0));
+                let forger = stranger.as_ref().map_or(neighbour, |keypair| {
+                    let (peer, proof) = (keypair.peer(), ProofOfWork::mine(keypair.peer(), bits));
+                    Forger { keypair, address: Address { peer, proof }, ..neighbour }
+                });
+                if matches!(origin, Origin::NewLinks | Origin::NewIdentities) {
+                    let identity = LocalIdentity::in_the_clear(forger.address, network, bits);
                     flooded.reconnect(LinkId((1 << 20) + count), plan.neighbour, &identity);
                 }
                 let Some(link) = flooded.link else { break };
-                if let Some(frame) =
-                    message(count).and_then(|it| self.tap.write(&it, from.peer, plan.peer(node)))
+                if let Some(frame) = message(count, forger)
+                    .and_then(|it| self.tap.write(&it, forger.address.peer, plan.peer(node)))
                 {
                     flooded.give(Event::Received { link, frame });
                 }
             }
             bytes_of(flooded.process)
         };
-        if let Err((check, message)) = check_flood(LENGTHS, held_after) {
+        if let Err((check, message)) = check_flood(lengths, held_after) {
             self.fail(check, node, &message);
         }
     }
@@ -115,7 +143,8 @@ impl Flooded {
                 match action {
                     Action::Send { link, frame } => {
                         reply = reply.or((Some(link) == self.link).then_some(frame));
-                        events.push(Event::Sent { link });
+                        let is_read = !self.is_deaf || Some(link) != self.link;
+                        events.extend(is_read.then_some(Event::Sent { link }));
                     }
                     Action::Close { link, .. } => drop(self.link.take_if(|own| *own == link)),
                     Action::Load { key } => events.push(Event::Loaded { key, bytes: None }),

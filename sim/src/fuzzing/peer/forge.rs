@@ -3,11 +3,12 @@
 
 use bitcraps_protocol::beacon::generation::Record;
 use bitcraps_protocol::block::{Closing, Header, ValidatorIndex};
-use bitcraps_protocol::chain::{Body, Genesis, Nonce, Transaction};
-use bitcraps_protocol::consensus::{Block, Decided};
+use bitcraps_protocol::chain::{Body, Genesis, Nonce, Outline, Transaction};
+use bitcraps_protocol::consensus::{Block, Decided, Justification};
 use bitcraps_protocol::identity::{Address, Context, Domain, Epoch, Keypair, Signature};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::node::tap::Message;
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -106,14 +107,22 @@ struct Repair<'a> {
     /// The previous header, if it has changed. Votes for it and its child follow it.
     header: Option<Header>,
     signatures: usize,
+    /// The epoch of a consensus packet, for which its vote is signed whatever its header says.
+    packet_epoch: Option<Epoch>,
 }
 
 impl Forger<'_> {
     /// Returns the message and the number of its signatures, unless it cannot be decoded.
     pub(super) fn finish(self, mut value: Value, signing: Signing) -> Option<(Message, usize)> {
         let is_unchanged = !has_edits(&value);
-        let mut repair =
-            Repair { forger: self, signing, is_unchanged, header: None, signatures: 0 };
+        let mut repair = Repair {
+            forger: self,
+            signing,
+            is_unchanged,
+            header: None,
+            signatures: 0,
+            packet_epoch: None,
+        };
         if signing != Signing::Stale {
             repair.walk(&mut value);
         }
@@ -126,8 +135,13 @@ impl Repair<'_> {
         if value.type_name == "Block" {
             return self.block(value);
         }
-        if let Kind::Variant(_, "InEpoch") = value.kind {
-            self.forger.context.epoch = value.parts.first()?.decode()?;
+        match (value.type_name, &value.kind) {
+            ("Packet", Kind::Variant(_, "InEpoch")) => self.enter(value.parts.first()?.decode()?),
+            ("Packet", Kind::Variant(_, "Consensus" | "Finalize" | "Compact")) => {
+                self.enter(Epoch(0))
+            }
+            ("Compact", _) if has_edits(value) => _ = self.compact(value),
+            _ => {}
         }
         for part in &mut value.parts {
             let is_about_parent = part.type_name == "Justification";
@@ -141,7 +155,7 @@ impl Repair<'_> {
             ("Vote", [voter, statement, signature]) => {
                 let is_target = self.follow_header(statement) || is_target;
                 let is_own = self.claim_index(voter, is_target);
-                self.sign(signature, is_own, Domain::Vote, None, &statement.encode())
+                self.sign(signature, is_own, Domain::Vote, self.packet_epoch, &statement.encode())
             }
             ("Notarization", _) => self.certificate(value, 0),
             ("Nullification", _) => self.certificate(value, 1),
@@ -192,18 +206,33 @@ impl Repair<'_> {
         }
     }
 
+    const fn enter(&mut self, epoch: Epoch) {
+        (self.forger.context.epoch, self.packet_epoch) = (epoch, Some(epoch));
+    }
+
+    fn compact(&mut self, value: &mut Value) -> Option<()> {
+        let [proposal, outline] = &mut value.parts[..] else { return None };
+        let [header, justification, _] = &mut proposal.parts[..] else { return None };
+        if self.signing != Signing::Invalid {
+            self.walk(justification);
+        }
+        follow_justification(header, justification);
+        set(header, &["commitments", "transactions"], &outline.decode::<Outline>()?.root())
+    }
+
     fn block(&mut self, value: &mut Value) -> Option<()> {
         let [header, body, justification] = &mut value.parts[..] else { return None };
         let parent = self.header.take();
         self.walk(body);
         (self.header, self.forger.context.epoch) = (parent, part(header, &["epoch"])?.decode()?);
         self.walk(justification);
+        follow_justification(header, justification);
         if has_edits(value) {
             let mut block: Block = value.decode()?;
             let header = &mut value.parts[0];
             block.header.body = Header::body_hash(&block.body);
             set(header, &["body"], &block.header.body);
-            set(header, &["justification"], &block.justification.hash());
+
             if let Some(commitments) =
                 self.forger.node.and_then(|it| it.clone().commitments(&block))
             {
@@ -307,6 +336,16 @@ impl Repair<'_> {
         }
         Some(())
     }
+}
+
+/// Derives a header's parent and time from its changed justification.
+fn follow_justification(header: &mut Value, justification: &Value) -> Option<()> {
+    let justification: Justification =
+        has_edits(justification).then(|| justification.decode())??;
+    set(header, &["justification"], &justification.hash());
+    let parent = justification.parent.as_ref().filter(|it| it.votes().next().is_some())?;
+    set(header, &["parent"], &(parent.view, parent.block));
+    set(header, &["time"], &justification.block_time(BlockTime(0)))
 }
 
 fn has_edits(value: &Value) -> bool {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::{Command, CommandId, Event, Position, Record};
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId};
@@ -32,6 +33,7 @@ pub(super) struct Plan {
     pub(super) signer: Keypair,
     pub(super) config: Config,
     pub(super) simulation: Simulation,
+    pub(super) is_private: bool,
     pub(super) offloads: bool,
     /// Whether a script generates the dice key in the neighbour's name.
     pub(super) has_faulty_dealer: bool,
@@ -59,12 +61,16 @@ pub(super) struct Host {
     pub(super) user: User,
 }
 
-/// The requests to the current process that have no result yet.
+/// The user of the current process, with the requests that have no result yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct User {
     pub(super) submissions: BTreeMap<SubmissionId, Command>,
     pub(super) commands: BTreeSet<CommandId>,
     pub(super) queries: BTreeMap<RequestId, Query>,
+    /// The number of requests that have failed.
+    pub(super) failures: usize,
+    /// The view of the newest pushed entry, while it subscribes.
+    pub(super) pushed: Option<View>,
 }
 
 impl Plan {
@@ -164,13 +170,17 @@ impl Host {
             }
         });
         if self.journal_state == JournalState::Accepted {
- self.journal_state = JournalState::Known;
-}
+            self.journal_state = JournalState::Known;
+        }
         Ok(begins.0 as usize)
     }
 
     pub(super) fn node(&self) -> Option<&Node> {
         if let Some(Process::Full(node)) = &self.process { Some(node) } else { None }
+    }
+
+    pub(super) fn is_halted(&self) -> bool {
+        self.node().and_then(Node::halted).or_else(|| self.light()?.halted()).is_some()
     }
 
     pub(super) fn light(&self) -> Option<&LightNode> {

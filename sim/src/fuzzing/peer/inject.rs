@@ -12,6 +12,12 @@ use super::kinds::Role;
 use super::net::{MTU, Net};
 use crate::checks::Check;
 
+/// The kinds that need no seal in a private network.
+const UNSEALED: [&str; 7] =
+    ["Sealed", "Relayed", "Letter", "Rotation", "AskRotation", "Ends", "AskEnds"];
+/// The replies to requests that are signed, or that only members may make.
+const REPLIES: [&str; 7] = ["Answer", "Genesis", "Headers", "Entry", "Receipt", "Snapshot", "Part"];
+
 impl Net {
     pub(super) fn forger(&self) -> Forger<'_> {
         let (plan, own) = (&self.plan, self.plan.neighbour);
@@ -37,7 +43,22 @@ impl Net {
         self.show_newcomer(message, node);
         self.log = Some(Vec::new());
         self.give(node, Event::Received { link, frame });
-        self.log.take()
+        // A node that offloads spreads its work over several events.
+        if self.plan.offloads {
+            return self.log.take();
+        }
+        let actions = self.log.replace(Vec::new());
+        self.give(node, Event::Tick);
+        // A snapshot is written one part per event.
+        if let Some(late) = self.log.take()?.iter().find(|it| !matches!(it, Action::Persist { .. }))
+        {
+            self.fail(
+                Check::Deadline,
+                node,
+                &format!("an action waits for the next event: {late:?}"),
+            );
+        }
+        actions
     }
 
     /// Lets a newcomer with the keys of `node` read a message that might answer its request.
@@ -60,8 +81,30 @@ impl Net {
         }
     }
 
+    /// Whether a member of a private network would get a message without the seal that it needs.
+    pub(super) fn lacks_seal(&self, message: &Message, node: usize) -> bool {
+        let is_member = self.plan.is_private && self.plan.roles[node] != Role::Relay;
+        let has_key = self.plan.roles[self.plan.neighbour] != Role::Relay;
+        let is_exempt =
+            matches!(message.content, Content::Mesh(_)) || UNSEALED.contains(&message.kind());
+        is_member && !is_exempt && !(has_key && message.sealed.is_some())
+    }
+
+    /// Lets a node that offloads finish its jobs and its deferred steps.
+    fn finish_work(&mut self, node: usize) {
+        for _ in 0..8 {
+            self.call(node, |process, now| {
+                process.run_jobs(now);
+                process.handle(now, Event::Tick);
+            });
+        }
+    }
+
     /// Describes the parts of a node's state that only signed messages may change.
-    pub(super) fn progress(&self, node: usize) -> String {
+    pub(super) fn progress(&mut self, node: usize) -> String {
+        if self.plan.offloads {
+            self.finish_work(node);
+        }
         let Some(it) = self.hosts[node].process.as_ref().map(|it| it.status()) else {
             return String::new();
         };
@@ -72,10 +115,10 @@ impl Net {
         )
     }
 
-    /// Checks that a node has not stored, shown, relayed or answered a message without any valid
-    /// signature.
+    /// Checks that a node has not accepted, shown, relayed or answered a message without any valid
+    /// signature or seal.
     pub(super) fn check_no_effect(
-        &self,
+        &mut self,
         message: &Message,
         node: usize,
         before: &str,
@@ -84,7 +127,7 @@ impl Net {
         let is_passed_on = |frame| {
             let mut sent =
                 self.peers(node).into_iter().flat_map(|peer| self.read(frame, node, peer));
-            sent.any(|it| it.content == message.content || it.kind() == "Answer")
+            sent.any(|it| it.content == message.content || REPLIES.contains(&it.kind()))
         };
         let effect = actions.iter().find_map(|action| match action {
             Action::Send { frame, .. } => {
@@ -104,7 +147,7 @@ impl Net {
             self.fail(
                 Check::Signature,
                 node,
-                &format!("given a forged {}, it {effect}", message.kind()),
+                &format!("given a forged or unsealed {}, it {effect}", message.kind()),
             );
         }
     }

@@ -20,6 +20,8 @@ mod settle;
 mod situations;
 mod stage;
 mod sweep;
+#[cfg(test)]
+mod tests;
 mod watch;
 
 use std::sync::LazyLock;

@@ -180,12 +180,14 @@ impl Net {
         self.tap.read(frame, self.plan.peer(from), self.plan.peer(to))
     }
 
-    /// Takes the neighbour's next frame off all links that it is on, and returns their receivers.
-    pub(super) fn intercept(&mut self, held: &Bytes) -> Vec<usize> {
+    /// Takes the neighbour's next frame off its link, or off all links if it is broadcast. Returns
+    /// the receivers.
+    pub(super) fn intercept(&mut self, held: &Bytes, is_gossip: bool) -> Vec<usize> {
         self.now = self.queue.front().map_or(self.now, |(at, ..)| *at);
         let mut receivers = Vec::new();
         self.queue.retain(|(_, node, task)| {
-            let is_held = matches!(task, Task::Event(Event::Received { link, frame })
+            let is_held = (is_gossip || receivers.is_empty())
+                && matches!(task, Task::Event(Event::Received { link, frame })
                 if frame == held && self.links.get(link) == Some(&(*node, self.plan.neighbour)));
             receivers.extend((is_held && !receivers.contains(node)).then_some(*node));
             !is_held

@@ -1,16 +1,19 @@
 //! The actions of users, for scripts and for inputs.
 
+use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::game::{Claim, GameOperation};
 use bitcraps_protocol::chain::{Operation, State, StateKey, TableAction, TableId, ValidatorCard};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::{Bet, Chips, Round};
 use bitcraps_protocol::event::{Command, Event};
+use bitcraps_protocol::fuzzing::assert_printable;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::light::Query;
 use bitcraps_protocol::testing::{TABLE, quick_rules};
 use bitcraps_protocol::wire::{List, Text};
 
 use super::host::Process;
+use super::kinds::Role;
 use super::net::{Net, endpoint};
 use crate::workload::games::link;
 use crate::workload::owners::empty_change;
@@ -96,7 +99,7 @@ impl Net {
             Play::AskAbsent => Query::Entry(StateKey::Table(TableId(99))),
             Play::AskReceipt => {
                 let round = Round(self.round(TABLE).0.saturating_sub(1));
-                Query::Receipt { table: TABLE, round, player: (other == node).then_some(own) }
+                Query::Receipt { table: TABLE, round, player: (other == HOST).then_some(own) }
             }
             Play::Subscribe => {
                 let keys = [
@@ -122,6 +125,8 @@ impl Net {
     }
 
     fn subscribe(&mut self, node: usize, keys: &[StateKey], table: Option<TableId>) {
+        let is_light = self.hosts[node].light().is_some();
+        self.host(node).user.pushed = (is_light && !keys.is_empty()).then_some(View(0));
         self.call(node, |process, now| {
             if let Process::Light(light) = process {
                 light.subscribe(now, List::new(keys.to_vec()).expect("the keys are few"), table);
@@ -196,8 +201,7 @@ impl Net {
                 Command::Submit(light.presign(operation, light.next_nonce(account.nonce), 4))
             }
             Play::Chat | Play::Letter => {
-                let is_letter =
-                    play == Play::Letter && self.plan.roles[other] != super::kinds::Role::Relay;
+                let is_letter = play == Play::Letter && self.plan.roles[other] != Role::Relay;
                 let room =
                     if is_letter { Room::Peer(self.plan.peer(other)) } else { Room::Table(TABLE) };
                 let words = format!("message {} of {node}", self.watch.lines.len());
@@ -234,7 +238,10 @@ impl Net {
         match &mut host.process {
             Some(Process::Full(full)) => match full.submit(now, command.clone()) {
                 Ok(id) => self.accepted(node, id, &command),
-                Err(refusal) => bitcraps_protocol::fuzzing::assert_printable(&refusal.to_string()),
+                Err(refusal) => {
+                    assert_printable(&refusal.to_string());
+                    host.user.failures += 1;
+                }
             },
             Some(Process::Light(light)) => {
                 host.user

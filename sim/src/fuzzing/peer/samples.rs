@@ -13,6 +13,8 @@ use crate::adversary::fields::Value;
 #[derive(Debug)]
 pub(super) struct Sample {
     pub(super) message: Message,
+    /// Whether it is from another network.
+    pub(super) is_foreign: bool,
     value: OnceLock<Value>,
 }
 
@@ -22,7 +24,7 @@ pub(super) struct Samples(BTreeMap<&'static str, [Arc<Sample>; 2]>);
 
 impl Sample {
     pub(super) fn new(message: Message) -> Arc<Self> {
-        Arc::new(Self { message, value: OnceLock::new() })
+        Arc::new(Self { message, is_foreign: false, value: OnceLock::new() })
     }
 
     pub(super) fn value(&self) -> &Value {
@@ -47,7 +49,8 @@ impl Samples {
             let has_seal = !matches!(message.content, Content::Mesh(_))
                 && !["Sealed", "Letter", "Relayed"].contains(&message.kind());
             let sealed = has_seal.then_some(Lane::Control);
-            exported.add(&Sample::new(Message { sealed, circuit: None, ..message.clone() }));
+            let message = Message { sealed, circuit: None, ..message.clone() };
+            exported.add(&Arc::new(Sample { message, is_foreign: true, value: OnceLock::new() }));
         }
         exported
     }

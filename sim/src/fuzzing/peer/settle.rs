@@ -14,6 +14,8 @@ use crate::checks::Check;
 
 /// The bound for each stage. The longest wait is that for a silent peer's link to time out.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// Added while a validator has not attested to the dice key, for which rolls wait a minute.
+const KEY_WAIT: Duration = Duration::from_secs(60);
 /// The interval at which a user tries again, and a driver dials again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -22,7 +24,11 @@ impl Net {
     /// be able to bet at a new table, and all nodes must follow the roll.
     pub(super) fn settle(&mut self, player: usize) {
         let plan = self.plan.clone();
-        let player = if plan.roles[player] == Role::Relay { HOST } else { player };
+        let player = if plan.roles[player] == Role::Relay || self.watch.has_branches {
+            HOST
+        } else {
+            player
+        };
         for node in plan.honest() {
             if !self.is_live(node) {
                 self.start(node);
@@ -69,8 +75,16 @@ impl Net {
         let view = |net: &Self, node| net.tip(node).map(|it| it.view);
         let newest = plan.honest().map(|node| view(self, node)).max().flatten();
         for node in plan.honest().filter(|it| plan.roles[*it] != Role::Relay) {
-            self.play(node, Play::AskHeaders, node);
+            if self.hosts[node].user.pushed.is_none() {
+                self.play(node, Play::AskHeaders, node);
+            }
             self.demand(node, "the newest block", |_| None, |net| view(net, node) >= newest);
+            if self.hosts[node].user.pushed.is_some() {
+                let pay = |net: &Self| net.operation(HOST, Play::Pay, node, TABLE);
+                self.demand(HOST, "a push to a subscriber", pay, |net| {
+                    net.hosts[node].user.pushed >= newest || net.hosts[node].is_halted()
+                });
+            }
         }
     }
 
@@ -82,7 +96,7 @@ impl Net {
         next_move: impl Fn(&Self) -> Option<Operation>,
         is_done: impl Fn(&Self) -> bool,
     ) {
-        let (end, mut retry, mut last_move) = (self.now + PATIENCE, self.now, None);
+        let (start, mut retry, mut last_move) = (self.now, self.now, None);
         loop {
             if self.now >= retry {
                 (retry, last_move) = (self.now + RETRY_INTERVAL, None);
@@ -90,10 +104,13 @@ impl Net {
                     self.plan.honest().for_each(|other| self.connect(one, other));
                 }
             }
-            if is_done(self) {
+            if is_done(self) || self.hosts[node].is_halted() {
                 return;
             }
-            if self.now >= end {
+            let keys = self.state().and_then(|it| it.generation());
+            let is_attested = keys.is_some_and(|it| it.attested.len() == it.members.len());
+            let patience = if is_attested { PATIENCE } else { PATIENCE + KEY_WAIT };
+            if self.now >= start + patience {
                 let statuses = self.plan.honest().filter_map(|it| {
                     let status = self.hosts[it].process.as_ref()?.status();
                     let (name, cause) = (self.plan.name(it), status.waiting_for);
@@ -106,7 +123,7 @@ impl Net {
                 self.fail(
                     Check::Liveness,
                     node,
-                    &format!("it waits over {PATIENCE:?} for {goal}{statuses}"),
+                    &format!("it waits over {patience:?} for {goal}{statuses}"),
                 );
             }
             if self.hosts[node].user.is_idle()

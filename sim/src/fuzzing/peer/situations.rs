@@ -2,10 +2,13 @@
 //! at the end. A node asks the neighbour only if the script gives it no better peer.
 
 use bitcraps_protocol::beacon::generation::{Participant, Step};
+use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Change, Operation};
+use bitcraps_protocol::consensus::Certificate;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::Event;
+use bitcraps_protocol::event::{Event, Record};
+use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::JournalState;
 use bitcraps_protocol::node::tap::{Content, Message};
@@ -17,6 +20,7 @@ use bytes::Bytes;
 
 use super::host::Process;
 use super::kinds::Role::{self, Full, Light, Relay, Validator};
+use super::net::Net;
 use super::play::HOST;
 use super::play::Play::*;
 use super::stage::{Situation, Stage};
@@ -108,6 +112,13 @@ fn release(stage: &mut Stage, from: usize, to: usize, message: Bytes) {
     stage.wait(15);
 }
 
+/// Lets the neighbour send the newest packet of a kind.
+fn repeat(stage: &mut Stage, kind: &str, to: usize) {
+    let content = stage.samples.get(kind, false).map(|it| it.message.content.clone());
+    let Some(Content::Packet(packet)) = content else { panic!("no node has sent {kind}") };
+    release(stage, stage.net.plan.neighbour, to, packet.encode());
+}
+
 fn hostile_guest(stage: &mut Stage) {
     stage.found(1);
     start_night(stage);
@@ -121,8 +132,13 @@ fn hostile_guest(stage: &mut Stage) {
     stage.play(2, &[Subscribe, Claim, Sit, SetName, PassBet, FieldBet, TakeDown, Ready]);
     talk(stage, 2, 1);
     stage.roll();
-    stage.play(2, &[AskReceipt, AskTable, Pay, Rebuy, Apply, WithdrawApplication, Fund, Stand]);
-    stage.play(HOST, &[Mute]);
+    stage.play(2, &[AskReceipt, AskTable, Pay, Rebuy, Apply, WithdrawApplication, Fund]);
+    stage.scene("the guest is muted", "Chat Transaction");
+    stage.net.play(HOST, Mute, 2);
+    stage.play(2, &[Unsubscribe]);
+    stage.net.restart(2);
+    stage.wait(100);
+    stage.play(2, &[Chat, Stand]);
 }
 
 fn hostile_server(stage: &mut Stage) {
@@ -175,12 +191,19 @@ fn latecomers(stage: &mut Stage) {
     stage.join(2, &[1]);
     stage.catch_up(2);
     stage.play(2, &[Claim]);
-    stage.scene(
-        "a full node downloads the state",
-        "Hello Rotation Ends Status Snapshot Part Decided",
-    );
+    stage.scene("a full node downloads the state", "Hello Rotation Ends Status Snapshot Part");
     stage.join(3, &[1]);
-    stage.catch_up(3);
+    let epoch = |net: &Net, node: usize| net.hosts[node].node().map(|it| it.validators().1.epoch);
+    stage.until("the last epoch", |net| epoch(net, 3) == epoch(net, HOST));
+    stage.net.withheld.push("Decided");
+    stage.until("a download", |net| net.tip(3).is_some_and(|it| it.height.0 >= 32));
+    stage.scene("the neighbour asks for the same state", "AskPart");
+    repeat(stage, "AskPart", HOST);
+    stage.scene("a full node fetches the blocks of several epochs", "Decided");
+    stage.net.host(3).durable = 0;
+    stage.net.withheld = vec!["Snapshot"];
+    stage.net.restart(3);
+    stage.wait(300);
 }
 
 fn rolls(stage: &mut Stage) {
@@ -206,9 +229,7 @@ fn failed_view(stage: &mut Stage) {
     // The neighbour's proposals then skip a view.
     let previous = stage.net.hosts[3].node().and_then(|node| {
         let (validators, view) = (node.validators().0, node.current_view());
-        let leader = |later| {
-            validators.peer(validators.leader(bitcraps_protocol::block::View(view.0 + later)))
-        };
+        let leader = |later| validators.peer(validators.leader(View(view.0 + later)));
         (0..4).find(|it| leader(it + 1) == Some(node.address().peer)).and_then(leader)
     });
     let absent = previous.and_then(|it| stage.net.plan.node_of(it)).expect("all take turns");
@@ -226,6 +247,19 @@ fn failed_view(stage: &mut Stage) {
     stage.wait(500);
     stage.join(other, &[3]);
     stage.play(one, &[Pay]);
+    stage.scene("a validator has missed it", "Nullification");
+    stage.net.isolate(absent);
+    let since = stage.net.hosts[3].journal.len();
+    let is_nullification = |record: &Record| {
+        let entry = Entry::from_bytes(&record.bytes);
+        matches!(entry, Ok(Entry::Certificate(Certificate::Nullification(..))))
+    };
+    stage.until("a failed view", |net| {
+        net.hosts[3].journal[since..].iter().rev().take(4).any(is_nullification)
+    });
+    stage.net.isolate(3);
+    stage.join(absent, &[3]);
+    stage.wait(1_000);
 }
 
 /// The kinds with which a node catches up, or helps another to.
@@ -238,7 +272,9 @@ fn lagging(stage: &mut Stage) {
     for (scene, node, peer) in [("it catches up", 2, 3), ("the neighbour catches up", 3, 2)] {
         stage.scene(scene, "");
         stage.net.isolate(node);
-        stage.play(HOST, &[Pay, PassBet]);
+        stage.play(HOST, &[Pay]);
+        stage.net.play(HOST, PassBet, HOST);
+        stage.until("a bet", |net| net.hosts[HOST].user.is_idle());
         stage.net.play(HOST, Roll, HOST);
         stage.wait(15);
         stage.scene(scene, SYNC);
@@ -266,6 +302,9 @@ fn follower(stage: &mut Stage) {
     stage.wait(100);
     stage.net.withheld.clear();
     stage.wait(4_000);
+    stage.scene("the neighbour asks for them", "AskShares AskBlock");
+    repeat(stage, "AskShares", HOST);
+    repeat(stage, "AskBlock", HOST);
 }
 
 fn complaint(stage: &mut Stage) {
@@ -313,7 +352,8 @@ fn rotation(stage: &mut Stage) {
     stage.play(HOST, &[OpenTable, Sit]);
     stage.play(4, &[AskAccount, Subscribe]);
     stage.roll();
-    stage.play(4, &[AskReceipt]);
+    stage.net.play(4, AskReceipt, 4);
+    stage.wait(20);
     stage.scene("a key rotation", "Rotation Hello");
     stage.play(HOST, &[Rotate]);
     stage.wait(20);
@@ -416,7 +456,10 @@ fn load(stage: &mut Stage) {
     stage.catch_up(1);
     stage.scene("many transactions at once", "Transaction Batch Proposal Compact Finalize");
     stage.play(2, &[Pay]);
-    (0..24).for_each(|_| stage.net.play(2, Pay, HOST));
+    for _ in 0..2 {
+        (0..16).for_each(|_| stage.net.play(2, Pay, HOST));
+        stage.wait(15);
+    }
     stage.play(2, &[Pay]);
     stage.net.give(1, Event::SnapshotWanted);
     stage.play(1, &[Pay]);
@@ -427,4 +470,7 @@ fn gathering(stage: &mut Stage) {
     stage.scene("a roll", "Gathered Notarize Finalize FinalizeWithShare Share");
     stage.play(HOST, &[OpenTable, Sit]);
     stage.roll();
+    stage.scene("a failed view", "Nullify Nullification");
+    stage.net.stop(2);
+    stage.play(HOST, &[Pay; 3]);
 }

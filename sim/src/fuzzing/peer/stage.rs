@@ -68,8 +68,9 @@ pub(super) struct Stage {
 /// Small limits, which short scripts and floods reach.
 fn config() -> Config {
     let mut config = Config::default();
-    (config.snapshots.interval, config.snapshots.threshold) = (16, 24);
+    (config.snapshots.interval, config.snapshots.threshold) = (16, 14);
     (config.mesh.seen_messages, config.mesh.kept_bytes) = (96, 16 << 10);
+    config.mesh.lane_bytes = 64 << 10;
     config.mesh.dials = Rate { burst: 10_000, per_second: 10_000 };
     config
 }
@@ -102,6 +103,7 @@ impl Situation {
                 clear_links: true,
                 ..Simulation::default()
             },
+            is_private: self.is_private,
             offloads: false,
             has_faulty_dealer: false,
         };
@@ -152,7 +154,7 @@ impl Stage {
                     let mut net = self.net.clone();
                     self.moments.push(Moment {
                         scene: format!("{}: {}", self.name, self.scene),
-                        receivers: net.intercept(&frame),
+                        receivers: net.intercept(&frame, held.message.gossip.is_some()),
                         net,
                         held,
                         samples: self.samples.clone(),
@@ -224,8 +226,11 @@ impl Stage {
             if self.net.plan.roles[node].is_full() {
                 self.catch_up(node);
             }
+            let failures = self.net.hosts[node].user.failures;
             self.net.play(node, *play, usize::from(node == HOST));
             self.until("a result", |net| net.hosts[node].user.is_idle());
+            let has_failed = self.net.hosts[node].user.failures > failures;
+            assert!(has_failed == (*play == Play::Overdraw), "{play:?} at node {node} has failed");
         }
     }
 
@@ -239,7 +244,9 @@ impl Stage {
         let round = self.net.round(TABLE);
         let shooter = self.net.state().and_then(|it| it.table(TABLE)?.table.shooter());
         let shooter = shooter.and_then(|it| self.net.plan.node_of(PeerId(it.0)));
-        self.play(shooter.expect("the table has a shooter"), &[Play::PassBet, Play::Roll]);
+        let is_come_out = self.net.state().and_then(|it| it.table(TABLE)?.table.point()).is_none();
+        let bet = if is_come_out { Play::PassBet } else { Play::FieldBet };
+        self.play(shooter.expect("the table has a shooter"), &[bet, Play::Roll]);
         self.until_state("a settlement", |it| {
             it.table(TABLE).is_some_and(|it| it.table.round() > round)
         });

@@ -1,13 +1,13 @@
 //! Lists the inputs that try the boundary values of every field of every message.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Moments;
-use super::edits::{BORROW, BOUNDARIES, Change, MAXIMUM, counted};
+use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, counted};
 use super::flood::Origin;
-use super::forge::Signing;
+use super::forge::{Forger, Signing};
 use super::input::{Input, Step, Verb};
-use super::kinds::{KINDS, number_of};
+use super::kinds::{KINDS, Role, number_of};
 use super::stage::Moment;
 use crate::adversary::fields::{Field, Kind, Path, Value};
 
@@ -17,7 +17,7 @@ const BORROWED: u8 = 3;
 const HASHED: [&str; 8] =
     ["Table", "Game", "Deal", "DiceKey", "Council", "Generation", "dice_key", "End"];
 /// Messages with more fields are replies, which are not flooded field by field.
-const FLOODED_FIELDS: usize = 40;
+const SMALL_FIELDS: usize = 40;
 /// The subjects of waits for four hops, and for about three seconds.
 const SHORT_WAIT: u8 = 72;
 const LONG_WAIT: u8 = 227;
@@ -43,24 +43,31 @@ impl Moments {
         let role_at = |moment: &Moment| moment.net.plan.roles[moment.receivers[0]];
         let mut swept =
             BTreeSet::from_iter(self.starts().map(|(it, moment)| (it.kind, role_at(moment))));
-        let (mut scenes, mut flooded, mut inputs) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
-        // The last moment of a scene has the most samples.
-        for (start, moment) in Vec::from_iter(self.starts().step_by(stride)).into_iter().rev() {
+        let starts = Vec::from_iter(self.starts().step_by(stride));
+        let (mut flooded, mut inputs) = (BTreeSet::new(), Vec::new());
+        for (position, (start, moment)) in starts.iter().enumerate() {
             let (role, held) = (role_at(moment), moment.held.value());
+            let mut is_new = |kind: u8, path: &Path| {
+                flooded.insert((role, moment.net.plan.offloads, kind, path.clone()))
+            };
             let mut cases = orders(start.kind);
             cases.extend(changes(moment, held, |path| moment.new_paths.contains(path)));
-            cases.extend(floods(held, |path| {
-                flooded.insert((role.is_full(), start.kind, path.clone()))
-            }));
-            let kinds = if scenes.insert((&moment.scene, role)) { KINDS } else { &[] };
+            cases.extend(floods(moment, held, |path| is_new(start.kind, path)));
+            // Every kind is sent unasked at the last moment of a scene, which has the most samples.
+            let mut later = starts[position + 1..].iter().map(|(_, it)| (&it.scene, role_at(it)));
+            let kinds = if later.any(|it| it == (&moment.scene, role)) { &[] } else { KINDS };
             for (kind, (name, roles)) in (0..).zip(kinds) {
                 let Some(sample) = moment.samples.get(name, false) else { continue };
                 let mut unasked = vec![vec![send(Change::default(), Signing::AsAuthor)]];
-                if roles.contains(&role) && swept.insert((kind, role)) {
+                // A sample of this network gets furthest.
+                let is_best = !sample.is_foreign
+                    || !starts[position..].iter().any(|(_, it)| {
+                        role_at(it) == role
+                            && it.samples.get(name, false).is_some_and(|it| !it.is_foreign)
+                    });
+                if roles.contains(&role) && is_best && swept.insert((kind, role)) {
                     unasked.extend(changes(moment, sample.value(), |_| true));
-                    unasked.extend(floods(sample.value(), |path| {
-                        flooded.insert((role.is_full(), kind, path.clone()))
-                    }));
+                    unasked.extend(floods(moment, sample.value(), |path| is_new(kind, path)));
                 }
                 cases.extend(
                     unasked.into_iter().map(|it| [vec![Step::new(Verb::Hold, kind)], it].concat()),
@@ -68,13 +75,34 @@ impl Moments {
                 let verbs = [Verb::SendNewest, Verb::SendOldest]
                     .into_iter()
                     .filter(|_| roles.contains(&role));
-                cases.extend(
-                    verbs.map(|verb| vec![Step::new(verb, kind), Step::new(Verb::Send, 0)]),
-                );
+                cases.extend(verbs.map(|verb| vec![Step::new(verb, kind), Step::default()]));
             }
-            inputs.extend(cases.into_iter().map(|steps| Input { steps, ..start.clone() }));
+            // Other nodes matter only if the receiver may pass the message on.
+            let may_spread = role.is_full()
+                && (moment.held.message.gossip.is_some() || held.count() <= SMALL_FIELDS);
+            inputs.extend(cases.into_iter().map(|steps| {
+                let is_alone = !may_spread
+                    && steps.iter().all(|it| matches!(it.verb, Verb::Send | Verb::Hold));
+                Input { steps, is_alone, ..start.clone() }
+            }));
         }
         inputs
+    }
+}
+
+/// Returns the signing with which a changed copy of the message gets furthest.
+fn best_signing(moment: &Moment, message: &Value) -> Signing {
+    let signed =
+        |signing| Forger { node: None, ..moment.net.forger() }.finish(message.clone(), signing);
+    let (valid, may_vote) = (signed(Signing::Valid), moment.net.forger().index.is_some());
+    let may_adopt = valid.as_ref().is_some_and(|(message, signatures)| {
+        *signatures == 1
+            && (may_vote || ["Transaction", "Chat", "Letter"].contains(&message.kind()))
+    });
+    if may_adopt && valid != signed(Signing::Impersonated) {
+        Signing::AsAuthor
+    } else {
+        Signing::Valid
     }
 }
 
@@ -93,6 +121,7 @@ fn orders(kind: u8) -> Vec<Steps> {
         vec![fall_silent],
         vec![Step::new(Verb::Withhold, kind), stay],
         vec![send, hop, restart, leave],
+        vec![send, restart, short, send],
         vec![send, send, short, send],
         vec![send, relink, send],
         vec![long, send],
@@ -104,24 +133,26 @@ fn orders(kind: u8) -> Vec<Steps> {
     cases
 }
 
-/// Returns the first field with each `wanted` path and type.
+/// Returns the first `wanted` field with each path and type, and the last signature with each path.
 fn distinct<'a>(message: &'a Value, mut wanted: impl FnMut(&Field<'_>) -> bool) -> Vec<Field<'a>> {
     let (mut seen, mut fields) = (BTreeSet::new(), message.fields());
+    let halves = fields
+        .iter()
+        .filter(|it| it.path.last() == Some(&"signature") && it.value.parts.is_empty());
+    let last = BTreeMap::from_iter(halves.map(|it| (it.path.clone(), it.index)));
     fields.retain(|it| {
-        seen.insert((
-            it.path.clone(),
-            it.value.type_name,
-            it.value.kind == Kind::List,
-            it.value.kind == Kind::Option,
-        )) && wanted(it)
+        let shape = [Kind::List, Kind::Option].map(|kind| it.value.kind == kind);
+        let is_first = seen.insert((it.path.clone(), it.value.type_name, shape));
+        (is_first || last.get(&it.path) == Some(&it.index)) && wanted(it)
     });
     fields
 }
 
 /// Each field gets each of its boundary values.
 fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> Vec<Steps> {
-    let mut cases = Vec::new();
-    let is_small = message.count() <= FLOODED_FIELDS;
+    let (mut cases, best) = (Vec::new(), best_signing(moment, message));
+    let is_light = moment.net.plan.roles[moment.receivers[0]] == Role::Light;
+    let is_small = message.count() <= SMALL_FIELDS;
     let is_wrapper = |it: &Field<'_>| {
         ["Message", "Content", "Packet", "Agreement"].contains(&it.value.type_name)
     };
@@ -130,10 +161,9 @@ fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> 
         let is_hashed =
             path.iter().rev().skip(1).any(|it| HASHED.contains(it)) && !path.contains(&"statement");
         let is_header = path.len() > 1 && path[0] == "gossip";
-        let edits =
-            (MAXIMUM..if is_hashed || is_header { 4 } else { BOUNDARIES }).map(|edit| (edit, 0));
-        let borrowed =
-            (0..if is_hashed || is_header { 0 } else { BORROWED }).map(|nth| (BORROW, nth));
+        let is_brief = is_hashed || is_header || path.last() == Some(&"signature");
+        let edits = (MAXIMUM..if is_brief { 4 } else { BOUNDARIES }).map(|edit| (edit, 0));
+        let borrowed = (0..if is_brief { 0 } else { BORROWED }).map(|nth| (BORROW, nth));
         let mut tried = vec![value.encode()];
         for (edit, choice) in edits.chain(borrowed) {
             let (change, mut changed) =
@@ -143,15 +173,26 @@ fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> 
                 continue;
             }
             tried.push(changed.encode());
-            let mutant = send(change, Signing::Valid);
+            let mutant = send(change, best);
             cases.push(vec![mutant]);
-            if tried.len() > 2 || is_hashed || is_header {
+            if is_small && is_light && edit == BORROW {
+                // Only the chain shows that a light node has believed a lie about its transaction.
+                cases.push(vec![mutant, Step::new(Verb::Settle, 1)]);
+            }
+            if tried.len() > 2 || is_brief {
                 continue;
             }
             // The first value of a field is also tried with the other signatures, and after the original.
             let signings = [Signing::AsAuthor, Signing::Repeated, Signing::Invalid, Signing::Stale];
             cases.extend(signings.map(|signing| vec![send(change, signing)]));
             cases.push(vec![Step::default(), mutant]);
+            if value.kind == Kind::List && path.contains(&"Proposal") {
+                // The receiver must remember its vote for the first proposal.
+                let [hop, short] = [0, SHORT_WAIT].map(|it| Step::new(Verb::Wait, it));
+                let first = Step { node: moment.receivers[0] as u8 + 1, ..Step::default() };
+                let second = send(Change { edit: EMPTY, ..change }, best);
+                cases.push(vec![first, hop, Step::new(Verb::Restart, 0), short, second]);
+            }
             if is_small && matches!(value.kind, Kind::Number(_, 64) | Kind::List) {
                 cases.push(vec![mutant, Step::new(Verb::Settle, 1)]);
             }
@@ -160,23 +201,34 @@ fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> 
     cases
 }
 
-/// The message is repeated on new links, and with each field counted up.
-fn floods(message: &Value, mut is_new: impl FnMut(&Path) -> bool) -> Vec<Steps> {
+/// The message is repeated in each way, and with each field counted up.
+fn floods(moment: &Moment, message: &Value, mut is_new: impl FnMut(&Path) -> bool) -> Vec<Steps> {
+    let (best, is_small) = (best_signing(moment, message), message.count() <= SMALL_FIELDS);
     let flood = |origin: Origin, index: usize| {
         let change = Change { field: index as u16, ..Change::default() };
-        vec![Step { change, ..Step::new(Verb::Flood, origin as u8) }]
+        let signing = if origin == Origin::NewIdentities { Signing::AsAuthor } else { best };
+        Step { change, signing, ..Step::new(Verb::Flood, origin as u8) }
     };
+    let is_serial = |it: &Field<'_>| ["View", "Height", "Nonce"].contains(&it.value.type_name);
     let is_counted = |it: &Field<'_>| {
-        let is_key = ["View", "Height"].contains(&it.value.type_name) && it.path.len() <= 9;
         counted(it.value, 0).is_some()
             && !matches!(it.value.kind, Kind::Byte(_) | Kind::Number(_, 16))
-            && !it.path.contains(&"signature")
-            && (is_key || message.count() <= FLOODED_FIELDS)
+            && !it.path.iter().any(|name| ["signature", "operation", "proof"].contains(name))
+            && (is_small || is_serial(it) && it.path.len() <= 9)
     };
-    let fields = distinct(message, |it| is_counted(it) && is_new(&it.path));
-    let mut cases = Vec::from_iter(fields.iter().map(|it| flood(Origin::OneLink, it.index)));
+    let mut cases = Vec::new();
+    for field in distinct(message, |it| is_counted(it) && is_new(&it.path)) {
+        let fast = flood(Origin::OneLink, field.index);
+        cases.push(vec![fast]);
+        if is_small && is_serial(&field) {
+            cases.push(vec![Step { verb: Verb::Burst, ..fast }, Step::new(Verb::Settle, 0)]);
+        } else if is_small {
+            cases.push(vec![flood(Origin::Slow, field.index)]);
+        }
+    }
     if is_new(&Path::new()) {
-        cases.extend(Origin::ALL.map(|origin| flood(origin, message.count() - 1)));
+        let origins = [Origin::Deaf, Origin::NewLinks, Origin::NewIdentities];
+        cases.extend(origins.map(|origin| vec![flood(origin, message.count() - 1)]));
     }
     cases
 }

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use bitcraps_protocol::block::{BlockHash, Header, Height};
 use bitcraps_protocol::chain::{State, TableId};
 use bitcraps_protocol::chat::{Line, Room};
-use bitcraps_protocol::craps::{Dice, Round};
-use bitcraps_protocol::event::{Command, CommandId, Label, Notice, Record};
+use bitcraps_protocol::craps::{Dice, Player, Round};
+use bitcraps_protocol::event::{Command, CommandId, Label, Notice, Record, Suspicion};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::light::{Proven, Query};
@@ -20,7 +20,9 @@ use bitcraps_protocol::testing::START_MS;
 use bitcraps_protocol::time::Time;
 
 use super::host::{Plan, Process};
+use super::kinds::Role;
 use super::net::Net;
+use super::play::HOST;
 use crate::checks::{Check, Checks, Heard};
 use crate::plan::Roles;
 
@@ -147,6 +149,14 @@ impl Net {
         while let Some(Process::Light(light)) = &mut self.host(node).process
             && let Some((query, proven)) = light.poll_update()
         {
+            if let (Proven::Entry(header, _), Some(view)) =
+                (&proven, &mut self.host(node).user.pushed)
+            {
+                let is_forward = std::mem::replace(view, header.view) <= header.view;
+                self.require(is_forward, Check::Client, node, || {
+                    format!("it shows an older {query:?}")
+                });
+            }
             self.check_proven(node, query, &proven);
         }
         while let Some(Process::Full(full)) = &mut self.host(node).process
@@ -247,6 +257,7 @@ impl Net {
         match command {
             Command::Operate(_) => drop(self.host(node).user.commands.insert(id)),
             Command::Say { room: Room::Peer(_), words } => {
+                self.host(node).user.commands.insert(id);
                 self.watch().letters.insert(id, words.to_string());
             }
             Command::Rotate { .. } | Command::Endorse { .. } if node != self.plan.neighbour => {
@@ -262,15 +273,18 @@ impl Net {
             LightEvent::Output(LightOutput::Keep(bytes)) => host.saved_headers = Some(bytes),
             LightEvent::Output(LightOutput::Answer { question, answer }) => {
                 let query = host.user.queries.remove(&question).expect("a query has one answer");
+                host.user.failures += usize::from(answer.is_err());
                 answer.iter().for_each(|proven| self.check_proven(node, query, proven));
             }
             LightEvent::Output(LightOutput::Submitted { submission, answer }) => {
                 let command = host.user.submissions.remove(&submission);
                 let command = command.expect("a submission has one answer");
+                host.user.failures += usize::from(answer.is_err());
                 answer.into_iter().for_each(|id| self.accepted(node, id, &command));
             }
             LightEvent::Refused { submission, id, is_confirmed, .. } => {
                 host.user.commands.remove(&id);
+                host.user.failures += 1;
                 let command = submission.and_then(|it| host.user.submissions.remove(&it));
                 // An equal operation that is queued can become the same transaction.
                 let is_unique =
@@ -289,6 +303,15 @@ impl Net {
     pub(super) fn check_notice(&mut self, node: usize, notice: &Notice) {
         let (plan, is_full) = (self.plan.clone(), self.plan.roles[node].is_full());
         let is_honest = |peer| plan.node_of(peer).is_some_and(|it| it != plan.neighbour);
+        if let Notice::Done { id, .. }
+        | Notice::Failed { id, .. }
+        | Notice::Delivered { id, .. }
+        | Notice::Undelivered { id, .. } = notice
+        {
+            let user = &mut self.host(node).user;
+            user.commands.remove(id);
+            user.failures += usize::from(matches!(notice, Notice::Failed { .. }));
+        }
         let (holds, check) = match *notice {
             Notice::Finalized { height, view, hash, .. } if is_full => {
                 self.watch().blocks.entry(hash).or_default();
@@ -308,7 +331,6 @@ impl Net {
                 (self.watch.dice.contains(&(table, round, dice)), Check::Dice)
             }
             Notice::Done { id, .. } | Notice::Failed { id, .. } => {
-                self.host(node).user.commands.remove(&id);
                 self.check(node, |checks, now| checks.notified(now, node, notice));
                 let highest =
                     self.watch.tips.values().chain(self.tip(node)).map(|it| it.height).max();
@@ -319,16 +341,25 @@ impl Net {
             Notice::Evidence { validator, what } => {
                 return self.check(node, |checks, now| checks.accused(now, node, validator, what));
             }
+            // A restored validator may contradict its lost votes.
+            Notice::Suspicious { suspicion: Suspicion::Equivocation, .. }
+                if self.watch.has_branches =>
+            {
+                return;
+            }
             Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => {
                 (!peer.is_some_and(is_honest), Check::Blame)
             }
-            Notice::Halted { .. } => (false, Check::Halted),
+            Notice::Halted { .. } => (self.is_on_abandoned_branch(node), Check::Halted),
             Notice::LeftOut => (false, Check::Exclusion),
             Notice::KeyChanged { version } => (version <= self.watch.rotations, Check::Exclusion),
             Notice::Said { room, ref line } if is_honest(line.from) => {
                 (self.is_new_line(node, room, line), Check::Client)
             }
-            Notice::Said { ref line, .. } => (plan.node_of(line.from).is_some(), Check::Signature),
+            Notice::Said { room, ref line } => (
+                plan.node_of(line.from).is_some() && self.may_chat(node, room, line),
+                Check::Client,
+            ),
             Notice::Delivered { id, to }
                 if is_honest(to) && self.watch.letters.contains_key(&id) =>
             {
@@ -341,6 +372,26 @@ impl Net {
             _ => return,
         };
         self.require(holds, check, node, || format!("it reports {notice:?}"));
+    }
+
+    /// Whether a follower has a block that the restored host has lost. It must then halt.
+    fn is_on_abandoned_branch(&self, node: usize) -> bool {
+        let has_tip = |record: &Record| matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Decided(it)) if Some(&it.block.header) == self.tip(node));
+        self.watch.has_branches
+            && self.plan.roles[node] != Role::Validator
+            && !self.hosts[HOST].journal.iter().any(has_tip)
+    }
+
+    /// Whether the author of a line may write in its room, as far as the node can know.
+    fn may_chat(&self, node: usize, room: Room, line: &Line) -> bool {
+        let (Room::Table(id), Some(full)) = (room, self.hosts[node].node()) else { return true };
+        full.state().table(id).is_some_and(|it| {
+            let (table, author) = (&it.table, Player(line.from.0));
+            let is_seated = table.seats().iter().any(|seat| seat.player == author);
+            (is_seated || table.owner() == author)
+                && !table.is_muted(author)
+                && !table.is_removed(author)
+        })
     }
 
     /// Whether a line is one that its author has written for this reader, who has not seen it yet.
