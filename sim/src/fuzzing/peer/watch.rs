@@ -10,7 +10,7 @@ use bitcraps_protocol::block::{BlockHash, Header, Height};
 use bitcraps_protocol::chain::{State, TableId};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::craps::{Dice, Player, Round};
-use bitcraps_protocol::event::{Command, CommandId, Label, Notice, Record, Suspicion};
+use bitcraps_protocol::event::{Action, Command, CommandId, Label, Notice, Record, Suspicion};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::light::{Proven, Query};
@@ -65,6 +65,10 @@ impl Watch {
             rotations: 0,
         }
     }
+}
+
+const fn is_penalty(action: &Action) -> bool {
+    matches!(action, Action::Notify(Notice::Misbehaved { .. }))
 }
 
 impl Net {
@@ -173,6 +177,9 @@ impl Net {
                         checks.shared(now, node, view, with);
                     });
                 }
+                // A node rejects a malformed proposal together with its vote.
+                Some(Observation::Heard { justification: Some(_), .. })
+                    if self.log.iter().flatten().any(is_penalty) => {}
                 Some(Observation::Heard { vote, justification, window }) => {
                     let heard = Heard { vote, justification, window };
                     self.check(node, |checks, now| checks.heard(now, node, heard));
@@ -330,7 +337,7 @@ impl Net {
                 }
                 (self.watch.dice.contains(&(table, round, dice)), Check::Dice)
             }
-            Notice::Done { id, .. } | Notice::Failed { id, .. } => {
+            Notice::Done { .. } | Notice::Failed { .. } => {
                 self.check(node, |checks, now| checks.notified(now, node, notice));
                 let highest =
                     self.watch.tips.values().chain(self.tip(node)).map(|it| it.height).max();
