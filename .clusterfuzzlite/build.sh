@@ -24,4 +24,6 @@ for target in "${targets[@]}"; do
     [ ! -e "dictionaries/$target" ] || cp "dictionaries/$target" "$out/$target.dict"
     # The runner's memory limit applies, because the sanitizer needs more than ours.
     printf '[libfuzzer]\nmax_len = %d\ntimeout = %d\n' "$max_len" "$timeout" >"$out/$target.options"
+    # The reasons are at `configure` in fuzz/environment.
+    [ "$target" != peer ] || printf 'entropic = 0\nlen_control = 0\n' >>"$out/$target.options"
 done
