@@ -7,7 +7,7 @@ use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Change, Operation};
 use bitcraps_protocol::consensus::Certificate;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::{Event, Record};
+use bitcraps_protocol::event::{Command, Event, Record};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::JournalState;
@@ -164,6 +164,11 @@ fn hostile_server(stage: &mut Stage) {
     stage.net.withheld.push("Included");
     stage.play(2, &[Pay]);
     stage.net.withheld.clear();
+    stage.scene("a guest without a subscription rolls", "Receipt Headers");
+    stage.play(1, &[Stand]);
+    stage.play(2, &[Unsubscribe, OpenTable]);
+    stage.roll();
+    stage.wait(500);
     stage.scene(
         "it acts as a newcomer, or as a later release",
         "Genesis AskGenesis UnknownExtension",
@@ -204,6 +209,13 @@ fn latecomers(stage: &mut Stage) {
     stage.net.withheld = vec!["Snapshot"];
     stage.net.restart(3);
     stage.wait(300);
+    stage.net.withheld.clear();
+    stage.net.isolate(1);
+    let [excluded, guest, friend] = [1, 2, 3].map(|node| stage.net.plan.peer(node));
+    stage.net.submit(HOST, Command::Rotate { without: vec![excluded], with: vec![guest, friend] });
+    stage.scene("the neighbour is excluded", "Hello AskRotation");
+    stage.join(1, &[HOST]);
+    stage.wait(100);
 }
 
 fn rolls(stage: &mut Stage) {
@@ -375,6 +387,12 @@ fn relayed(stage: &mut Stage) {
     stage.play(2, &[Sit]);
     talk(stage, HOST, 2);
     stage.net.inject(&Message::unicast(Content::Packet(Packet::AskGenesis)), 1);
+    stage.net.isolate(2);
+    stage.play(HOST, &[Rotate]);
+    stage.scene("a member has missed a key rotation", "Relayed");
+    stage.join(2, &[1]);
+    stage.wait(3_000);
+    stage.scene("idle links", "Ping Exchange Exchanged");
     stage.net.isolate(HOST);
     stage.wait(31_000);
 }

@@ -71,6 +71,8 @@ fn config() -> Config {
     (config.snapshots.interval, config.snapshots.threshold) = (16, 14);
     (config.mesh.seen_messages, config.mesh.kept_bytes) = (96, 16 << 10);
     config.mesh.lane_bytes = 64 << 10;
+    let denied = ["address:10.0.0.0/8", "address:198.51.*"].map(str::parse);
+    config.mesh.access.deny = denied.map(|it| it.expect("it is a pattern")).into();
     config.mesh.dials = Rate { burst: 10_000, per_second: 10_000 };
     config
 }

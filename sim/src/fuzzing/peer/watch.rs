@@ -45,6 +45,8 @@ pub(super) struct Watch {
     shown: BTreeSet<(usize, String, u8)>,
     /// The number of key rotations that honest operators have proposed or approved.
     rotations: u32,
+    /// Whether the last of them leaves out the neighbour.
+    is_excluded: bool,
 }
 
 impl Watch {
@@ -63,6 +65,7 @@ impl Watch {
             letters: BTreeMap::new(),
             shown: BTreeSet::new(),
             rotations: 0,
+            is_excluded: false,
         }
     }
 }
@@ -269,6 +272,8 @@ impl Net {
             }
             Command::Rotate { .. } | Command::Endorse { .. } if node != self.plan.neighbour => {
                 self.watch().rotations += 1;
+                self.watch().is_excluded =
+                    matches!(command, Command::Rotate { without, .. } if !without.is_empty());
             }
             _ => {}
         }
@@ -359,6 +364,9 @@ impl Net {
             }
             Notice::Halted { .. } => (self.is_on_abandoned_branch(node), Check::Halted),
             Notice::LeftOut => (false, Check::Exclusion),
+            Notice::KeyChanged { .. } if node == plan.neighbour && self.watch.is_excluded => {
+                self.fail(Check::Exclusion, node, "an excluded member gets the new key")
+            }
             Notice::KeyChanged { version } => (version <= self.watch.rotations, Check::Exclusion),
             Notice::Said { room, ref line } if is_honest(line.from) => {
                 (self.is_new_line(node, room, line), Check::Client)
