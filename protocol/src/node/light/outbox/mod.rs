@@ -329,6 +329,7 @@ impl Outbox {
         self.check_proofs(follower);
         self.compare_nonces(follower.height());
         self.drive_search();
+        self.overrule_acceptances(follower);
         self.apply_statuses(follower.height(), follower.validators().hooks());
         self.report_openings();
         self.sign_queued(follower);

@@ -10,11 +10,12 @@ use core::time::Duration;
 
 use super::sent::{MAX_RESEND_INTERVAL, Report, Sent};
 use super::{MAX_PENDING, Outbox, Output, STATUS_TIMEOUT};
-use crate::block::Height;
+use crate::block::{Height, ValidatorIndex};
 use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
 use crate::craps::TableError;
 use crate::event::CommandError;
 use crate::hooks::{Hooks, LaterFlaw};
+use crate::light::Follower;
 use crate::node::common::output::{LightEvent, SubmitError};
 use crate::time::Time;
 
@@ -22,7 +23,7 @@ use crate::time::Time;
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay of a no-op that is probably not needed, because the round has passed.
 const NO_OP_DELAY: Duration = Duration::from_secs(1);
-/// The time that peers which never respond have to include a transaction in a block.
+/// The time in which a block must include a transaction whose peers are silent or disagree.
 const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
 /// The number of blocks that must pass in that time before the transaction counts as skipped.
 const MIN_MISSED_BLOCKS: u64 = 2;
@@ -41,6 +42,29 @@ pub(super) struct Refusal {
 }
 
 impl Outbox {
+    /// Stops believing an acceptance that no block has borne out, if an honest validator has refused
+    /// the transaction. One peer's lie would otherwise keep it pending until it expires.
+    pub(super) fn overrule_acceptances(&mut self, follower: &Follower) {
+        let validators = follower.validators();
+        for sent in self.sent.values_mut() {
+            if !sent.is_accepted()
+                || sent.used.is_some()
+                || self.now < sent.since + INCLUSION_TIMEOUT
+            {
+                continue;
+            }
+            let has_refused = |index: &ValidatorIndex| {
+                self.peers.iter().any(|(link, peer)| {
+                validators.peer(*index) == Some(peer.id)
+                    && matches!(sent.statuses.get(link), Some(Some(Err(why))) if !sent.is_worth_repeating(why))
+            })
+            };
+            sent.is_overruled =
+                validators.indexes().filter(has_refused).count() > validators.faults();
+            sent.is_exposed |= sent.is_overruled;
+        }
+    }
+
     /// Acts on the peers' acceptance or refusal of each transaction.
     pub(super) fn apply_statuses(&mut self, height: Height, hooks: &Hooks) {
         for id in self.ids() {

@@ -35,6 +35,8 @@ pub(super) struct Sent {
     pub(super) is_presigned: bool,
     /// Whether a copy may survive its refusal by all peers.
     pub(super) is_exposed: bool,
+    /// Whether validators' refusals outweigh any acceptance.
+    pub(super) is_overruled: bool,
     pub(super) refusal: Option<Refusal>,
     /// Peers' proofs of inclusion, held until the block's header is known.
     pub(super) proofs: BTreeMap<LinkId, (Height, Proof)>,
@@ -85,6 +87,7 @@ impl Sent {
             has_unique_nonce: true,
             is_presigned: false,
             is_exposed: false,
+            is_overruled: false,
             refusal: None,
             proofs: BTreeMap::new(),
             used: None,
@@ -110,9 +113,10 @@ impl Sent {
         self.transaction.transaction().operation.min_rules() <= rules
     }
 
-    /// Whether a peer has accepted it.
+    /// Whether a peer has accepted it, and is still believed.
     pub(super) fn is_accepted(&self) -> bool {
-        self.statuses.values().any(|response| matches!(response, Some(Ok(()))))
+        !self.is_overruled
+            && self.statuses.values().any(|response| matches!(response, Some(Ok(()))))
     }
 
     /// Whether it is tracked only until a block confirms its refusal. Its nonce is free.
