@@ -25,5 +25,5 @@ for target in "${targets[@]}"; do
     # The runner's memory limit applies, because the sanitizer needs more than ours.
     printf '[libfuzzer]\nmax_len = %d\ntimeout = %d\n' "$max_len" "$timeout" >"$out/$target.options"
     # The reasons are at `configure` in fuzz/environment.
-    [ "$target" != peer ] || printf 'entropic = 0\nlen_control = 0\n' >>"$out/$target.options"
+    [ "$target" != peer ] || printf 'use_counters = 0\nlen_control = 0\n' >>"$out/$target.options"
 done
