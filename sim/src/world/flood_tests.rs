@@ -52,7 +52,7 @@ impl Flooded {
         (config.link.clear, config.link.latency) = (true, Latency::Constant { micros: 5_000 });
         let mut world = World::create(config, None, Extensions::default());
         world.is_playing = false;
-        world.checks.skip_differential_tests();
+        world.checks.only_observe();
         let mesh = &mut world.settings.mesh;
         (mesh.seen_messages, mesh.kept_bytes) = (32, 8 * 1024);
         // A ban would end the flood.

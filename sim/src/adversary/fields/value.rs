@@ -65,7 +65,7 @@ pub(crate) enum Edit {
 }
 
 impl Value {
-    pub(super) const fn new(kind: Kind) -> Self {
+    pub(crate) const fn new(kind: Kind) -> Self {
         Self { name: "", type_name: "", kind, parts: Vec::new(), is_edited: false }
     }
 

@@ -14,7 +14,7 @@ use super::kinds::{KINDS, Role, name_of};
 use super::net::{LATENCY, Net};
 use super::play::PLAYS;
 use super::stage::Moment;
-use crate::adversary::fields::Value;
+use crate::adversary::fields::{Field, Value};
 use crate::checks::Check;
 use crate::report::transcript;
 
@@ -22,6 +22,7 @@ use crate::report::transcript;
 const MAX_EVENTS: usize = 600;
 /// The number of hops after the last step, in which a proposal can become final.
 const FINAL_HOPS: u32 = 5;
+const MAX_REPEATS: usize = 200;
 const BURST_LENGTH: u64 = 70;
 /// The longest wait for the neighbour's next message of a kind.
 const NEXT_TIMEOUT: Duration = Duration::from_millis(60);
@@ -101,6 +102,7 @@ impl Attack<'_> {
         };
         match step.verb {
             Verb::Send => self.send(step, &receivers),
+            Verb::SendEach => self.send_each(step),
             Verb::Edit => {
                 transcript::step(|| "the neighbour changes the held message".into());
                 self.held = Cow::Owned(self.changed(step.change));
@@ -221,6 +223,25 @@ impl Attack<'_> {
         };
         for node in receivers {
             self.deliver(&message, *node, signing == Signing::Invalid && signatures > 0);
+        }
+    }
+
+    fn send_each(&mut self, mut step: Step) {
+        let kind = self.held_kind();
+        let Field { path, value, .. } =
+            self.held.fields().swap_remove(step.change.index_in(&self.held));
+        let type_name = value.type_name;
+        for _ in 0..MAX_REPEATS {
+            self.send(step, &self.receivers.clone());
+            if !self.intercept(Some(kind)) {
+                return;
+            }
+            let mut fields = self.held.fields().into_iter();
+            let Some(same) = fields.find(|it| it.path == path && it.value.type_name == type_name)
+            else {
+                return;
+            };
+            step.change.field = same.index as u16;
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::mem::discriminant;
 
+use super::forge;
 use super::samples::Samples;
 use crate::adversary::fields::{Edit, Kind, Value};
 
@@ -13,6 +14,8 @@ pub(super) const MAXIMUM: u8 = 2;
 pub(super) const EMPTY: u8 = 4;
 /// The sweep tries the edits below this number. The others depend on [`Change::value`].
 pub(super) const BOUNDARIES: u8 = 10;
+/// The edit that selects the variant with the index [`Change::value`], and invents its fields.
+pub(super) const SWITCH: u8 = 10;
 const EDITS: u8 = 13;
 /// The maximum number of fields that an edit adds.
 const MAX_ADDED_FIELDS: usize = 2_048;
@@ -32,7 +35,11 @@ impl Change {
     }
 
     pub(super) fn apply(self, message: &mut Value, samples: &Samples) -> Option<Edit> {
-        let field = message.nth_mut(self.index_in(message))?;
+        let index = self.index_in(message);
+        let field = message.nth_mut(index)?;
+        if self.edit % EDITS == SWITCH && matches!(field.kind, Kind::Variant(..)) {
+            return switch_variant(message, index, u64::from(self.value % 32));
+        }
         self.edit_for(field, samples).inspect(|edit| field.apply(edit))
     }
 
@@ -62,6 +69,32 @@ impl Change {
             (_, Kind::List) => of_list(&field.parts, edit, value),
         }
     }
+}
+
+/// Selects a variant that no message may have had. Its fields are the first bytes of the old
+/// variant's, or zeros: the first choice with which the message decodes.
+fn switch_variant(message: &mut Value, index: usize, variant: u64) -> Option<Edit> {
+    let old = message.nth_mut(index)?.clone();
+    let fields = Vec::from_iter(old.parts.iter().flat_map(Value::encode));
+    let lengths = [0, 1, 2, 3, 4, 32, 33, 34, fields.len()];
+    let prefixes = lengths.iter().filter_map(|length| fields.get(..*length).map(<[u8]>::to_vec));
+    let zeros = lengths[1..8].iter().map(|length| vec![0; *length]);
+    let path = message.fields().swap_remove(index).path;
+    let edit = prefixes.chain(zeros).find_map(|bytes| {
+        let (mut changed, parts) = (message.clone(), vec![Value::new(Kind::Array(bytes))]);
+        *changed.nth_mut(index)? = Value { kind: Kind::Variant(variant, ""), parts, ..old };
+        // Decoding names the variant and its fields. It may also have misread the fields after it.
+        let (decoded, bytes) = (
+            forge::try_unpack(&changed.decode()?)?,
+            changed.nth_mut(index + 2 - old.count())?.encode(),
+        );
+        let new = decoded.fields().into_iter().find(|it| {
+            it.path == path && it.value.type_name == old.type_name && it.value.encode() == bytes
+        })?;
+        Some(Edit::Replace(new.value.clone()))
+    })?;
+    message.nth_mut(index)?.apply(&edit);
+    Some(edit)
 }
 
 const fn of_number(old: u64, bits: u32, edit: u8, value: u64) -> Edit {
@@ -159,8 +192,8 @@ pub(super) fn describe(message: &Value, index: usize, edit: &Edit) -> String {
         Edit::Set(index) if matches!(old.kind, Kind::Variant(..)) => {
             format!("{} → variant {index}", summary(old))
         }
-        Edit::Replace(_) => format!("{} → {} from another message", summary(old), summary(&new)),
-        Edit::Set(_) | Edit::Write(_) | Edit::Resize(_) => {
+
+        Edit::Set(_) | Edit::Write(_) | Edit::Resize(_) | Edit::Replace(_) => {
             format!("{} → {}", summary(old), summary(&new))
         }
     };

@@ -58,9 +58,13 @@ impl Signing {
 
 /// Returns the fields of a message, including those inside its bodies, transactions and records.
 pub(super) fn unpack(message: &Message) -> Value {
-    let mut value = Value::of(message).expect("its numbers fit 64 bits");
+    try_unpack(message).expect("its numbers fit 64 bits")
+}
+
+pub(super) fn try_unpack(message: &Message) -> Option<Value> {
+    let mut value = Value::of(message)?;
     unpack_parts(&mut value);
-    value
+    Some(value)
 }
 
 fn unpack_parts(value: &mut Value) {

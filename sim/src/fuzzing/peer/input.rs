@@ -40,6 +40,8 @@ pub(super) enum Verb {
     /// Sends a changed copy of the held message.
     #[default]
     Send,
+    /// Also makes that change to each following message of the same kind.
+    SendEach,
     /// Changes the held message.
     Edit,
     /// Holds the newest message of a kind that any node has sent, and sends a changed copy.
@@ -68,9 +70,11 @@ pub(super) enum Verb {
     Settle,
 }
 
-/// The number of byte values that select each verb. Costly verbs are rare.
-const VERBS: [(Verb, usize); 15] = [
-    (Verb::Send, 56),
+/// The number of byte values that select each verb. Costly verbs are rare. Inputs have the first
+/// value of each range, so a new verb takes the end of one.
+const VERBS: [(Verb, usize); 16] = [
+    (Verb::Send, 54),
+    (Verb::SendEach, 2),
     (Verb::Edit, 24),
     (Verb::SendNewest, 40),
     (Verb::SendOldest, 14),

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use bitcraps_protocol::beacon::generation::{Record, Statement};
 use bitcraps_protocol::mesh::Lane;
 use bitcraps_protocol::node::tap::{Content, Message};
+use bitcraps_protocol::simulation::Packet;
 
 use super::forge;
 use crate::adversary::fields::Value;
@@ -32,9 +34,20 @@ impl Sample {
     }
 }
 
+/// Complaints are rare, so they are kept apart from the other records of a key generation.
+fn slot_of(message: &Message) -> &'static str {
+    if let Content::Packet(Packet::KeyGeneration(signed)) = &message.content
+        && let Ok(Record { statement: Statement::Attest(attest), .. }) = signed.read()
+        && !attest.complaints.is_empty()
+    {
+        return "complaint";
+    }
+    message.kind()
+}
+
 impl Samples {
     pub(super) fn add(&mut self, sample: &Arc<Sample>) {
-        let both = self.0.entry(sample.message.kind());
+        let both = self.0.entry(slot_of(&sample.message));
         both.or_insert_with(|| [sample.clone(), sample.clone()])[0] = sample.clone();
     }
 

@@ -23,7 +23,7 @@ use super::kinds::Role::{self, Full, Light, Relay, Validator};
 use super::net::Net;
 use super::play::HOST;
 use super::play::Play::*;
-use super::stage::{Situation, Stage};
+use super::stage::{Moment, Situation, Stage};
 use crate::fuzzing::situations::with_invalid_share;
 use crate::workload::games::link;
 use crate::workload::owners::empty_change;
@@ -226,8 +226,16 @@ fn rolls(stage: &mut Stage) {
     stage.found(4);
     stage.scene("rolls", "Proposal Compact Notarize Finalize FinalizeWithShare Share Transaction");
     stage.play(3, &[OpenTable, Sit]);
-    for _ in 0..4 {
+    // The payments shift the turns, until the neighbour has proposed a coin.
+    let has_coin = |it: &Moment| it.new_paths.iter().any(|path| path.contains(&"shares"));
+    for rolls in 0_usize.. {
         stage.roll();
+        if rolls >= 3 && stage.moments.iter().any(has_coin) {
+            break;
+        }
+        assert!(rolls < 12, "the neighbour never proposes a coin");
+        stage.play(3, &[Pay; 3][..rolls.saturating_sub(2) % 4]);
+        stage.wait(200 * u64::from(rolls > 5));
     }
 }
 
@@ -352,7 +360,7 @@ fn validator_change(stage: &mut Stage) {
     stage.play(3, &[ProposeChange]);
     let join = List::new(vec![stage.net.card(4)]).expect("one card fits");
     let leave = List::new(vec![stage.net.plan.peer(2)]).expect("one peer fits");
-    change_epoch(stage, Change { join, leave, rules: None }, &[3, 1, 4]);
+    change_epoch(stage, Change { join, leave, rules: None }, &[4, 3, 1]);
     stage.scene("the next epoch", "Notarize Finalize");
     stage.play(HOST, &[Pay]);
 }

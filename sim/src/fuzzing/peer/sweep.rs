@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Moments;
-use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, counted};
+use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, SWITCH, counted};
 use super::flood::Origin;
 use super::forge::{Forger, Signing};
 use super::input::{Input, Step, Verb};
@@ -18,6 +18,9 @@ const HASHED: [&str; 8] =
     ["Table", "Game", "Deal", "DiceKey", "Council", "Generation", "dice_key", "End"];
 /// Messages with more fields are replies, which are not flooded field by field.
 const SMALL_FIELDS: usize = 40;
+/// Enums down to this depth are switched to each of their first variants.
+const SWITCHED_DEPTH: usize = 6;
+const SWITCHED_VARIANTS: u8 = 5;
 /// The subjects of waits for four hops, and for about three seconds.
 const SHORT_WAIT: u8 = 72;
 const LONG_WAIT: u8 = 227;
@@ -51,7 +54,7 @@ impl Moments {
                 flooded.insert((role, moment.net.plan.offloads, kind, path.clone()))
             };
             let mut cases = orders(start.kind);
-            cases.extend(changes(moment, held, |path| moment.new_paths.contains(path)));
+            cases.extend(changes(moment, held, &|path| moment.new_paths.contains(path)));
             cases.extend(floods(moment, held, |path| is_new(start.kind, path)));
             // Every kind is sent unasked at the last moment of a scene, which has the most samples.
             let mut later = starts[position + 1..].iter().map(|(_, it)| (&it.scene, role_at(it)));
@@ -66,7 +69,7 @@ impl Moments {
                             && it.samples.get(name, false).is_some_and(|it| !it.is_foreign)
                     });
                 if roles.contains(&role) && is_best && swept.insert((kind, role)) {
-                    unasked.extend(changes(moment, sample.value(), |_| true));
+                    unasked.extend(changes(moment, sample.value(), &|_| true));
                     unasked.extend(floods(moment, sample.value(), |path| is_new(kind, path)));
                 }
                 cases.extend(
@@ -149,7 +152,7 @@ fn distinct<'a>(message: &'a Value, mut wanted: impl FnMut(&Field<'_>) -> bool) 
 }
 
 /// Each field gets each of its boundary values.
-fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> Vec<Steps> {
+fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Path) -> bool) -> Vec<Steps> {
     let (mut cases, best) = (Vec::new(), best_signing(moment, message));
     let is_light = moment.net.plan.roles[moment.receivers[0]] == Role::Light;
     let is_small = message.count() <= SMALL_FIELDS;
@@ -164,6 +167,29 @@ fn changes(moment: &Moment, message: &Value, wanted: impl Fn(&Path) -> bool) -> 
         let is_brief = is_hashed || is_header || path.last() == Some(&"signature");
         let edits = (MAXIMUM..if is_brief { 4 } else { BOUNDARIES }).map(|edit| (edit, 0));
         let borrowed = (0..if is_brief { 0 } else { BORROWED }).map(|nth| (BORROW, nth));
+        if let Kind::Variant(old, _) = value.kind
+            && !is_brief
+            && path.len() <= SWITCHED_DEPTH
+        {
+            for variant in (0..SWITCHED_VARIANTS).filter(|it| u64::from(*it) != old) {
+                let step = send(Change { field: index as u16, edit: SWITCH, value: variant }, best);
+                cases.push(vec![step]);
+                cases
+                    .extend((path.len() <= 4).then(|| vec![Step { verb: Verb::SendEach, ..step }]));
+            }
+        }
+        if is_small && value.kind == Kind::List && value.parts.is_empty() {
+            // The fields of a borrowed entry are swept too.
+            let (change, mut filled) =
+                (Change { field: index as u16, edit: BORROW, value: 0 }, message.clone());
+            change.apply(&mut filled, &moment.samples);
+            let inner =
+                changes(moment, &filled, &|it| it.len() > path.len() && it.starts_with(&path));
+            let fill = Step { verb: Verb::Edit, change, ..Step::default() };
+            let then_wait =
+                |steps| [vec![fill], steps, vec![Step::new(Verb::Wait, SHORT_WAIT)]].concat();
+            cases.extend(inner.into_iter().filter(|it| it.len() == 1).map(then_wait));
+        }
         let mut tried = vec![value.encode()];
         for (edit, choice) in edits.chain(borrowed) {
             let (change, mut changed) =

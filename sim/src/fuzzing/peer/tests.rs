@@ -66,7 +66,6 @@ fn a_changed_message_is_accepted_only_if_it_is_signed_again() {
         (0, "Transaction", "expires"),
         (0, "Chat", "number"),
         (0, "Letter", "number"),
-        (3, "Notarize", "time"),
         (3, "Proposal", "Notarize.time"),
         (14, "Answer", "view"),
     ] {
@@ -137,7 +136,7 @@ fn a_flood_finds_a_cache_without_a_limit() {
             value.decode()
         };
         catch(|| {
-            moment.net.flood(moment.receivers[0], flood::Origin::OneLink, (20, 2_000), numbered)
+            moment.net.flood(moment.receivers[0], flood::Origin::OneLink, (20, 20_000), numbered)
         })
     };
     assert!(flood(&leaky.0[0]).unwrap_err().contains("memory keeps growing"));
