@@ -94,7 +94,7 @@ impl Application {
     /// Updates the phase from the finalized state, and returns the next transaction.
     fn step(&mut self, node: &Node, card: ValidatorCard) -> Option<Operation> {
         let (applications, own) = (Applications::of(node), card.address.peer);
-        if self.phase == Phase::Idle || self.is_pending(node) {
+        if self.phase == Phase::Idle || self.pending(node).is_some() {
             return None;
         }
         if is_validator(node) {
@@ -135,8 +135,9 @@ impl Application {
         }
     }
 
-    fn is_pending(&self, node: &Node) -> bool {
-        self.sent.is_some_and(|sent| node.withdrawals().iter().any(|(id, _)| *id == sent))
+    /// Returns the last transaction sent for the application, while it is pending.
+    pub(super) fn pending(&self, node: &Node) -> Option<TransactionId> {
+        self.sent.filter(|sent| node.withdrawals().iter().any(|(id, _)| id == sent))
     }
 
     fn enter(&mut self, phase: Phase) {
@@ -155,7 +156,7 @@ impl Application {
     pub(super) fn view(&mut self, node: &Node) -> Option<ApplicationView> {
         let (applications, own) = (Applications::of(node), node.address().peer);
         // Once an application has been reported as listed, its absence means that it was declined.
-        if self.phase == Phase::New && applications.has(&own) && !self.is_pending(node) {
+        if self.phase == Phase::New && applications.has(&own) && self.pending(node).is_none() {
             self.enter(Phase::Listed(node.header().height.0));
         }
         if !self.is_wanted() {

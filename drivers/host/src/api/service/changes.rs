@@ -10,6 +10,7 @@ use super::super::application::Phase;
 use super::super::hub::Timeout;
 use super::super::submitter::partial;
 use super::super::{ask, changes};
+use super::consistent::within;
 use super::{CauseCode, Code, Outcome, Reader, RequestError, Service};
 use crate::sys::sync::lock;
 
@@ -136,11 +137,34 @@ impl Service {
             match self.execute(Command::Operate(operation.clone()), timeout.as_mut()).await {
                 Ok(Some(pending)) => return Ok(Some(pending)),
                 Ok(None) => has_begun = true,
-                Err(failure) => failed = Some((operation, failure)),
+                Err(failure) => {
+                    if let Some(pending) = self.await_application(timeout.as_mut()).await? {
+                        return Ok(Some(pending));
+                    }
+                    failed = Some((operation, failure));
+                }
             }
         }
         let message = "the proposals keep changing: repeat the request";
         Err(partial(has_begun, RequestError::new(Code::Busy, CauseCode::OUTDATED_REQUEST, message)))
+    }
+
+    /// Waits while the transaction that the node has sent for its application is pending. It may be
+    /// the step that a request was about to take, whose own copy is then refused.
+    async fn await_application(&self, mut timeout: Timeout<'_>) -> Result<Pending, RequestError> {
+        loop {
+            let application = self.application.clone();
+            let pending = move |node: &Node| {
+                lock(&application).pending(node).zip(Some(node.header().height.next()))
+            };
+            let Some((id, height)) = ask::query(&self.handle, pending).await? else {
+                return Ok(None);
+            };
+            let reached = within(timeout.as_mut(), self.reader().wait_for(height)).await;
+            if reached.transpose()?.is_none() {
+                return Ok(Some(id));
+            }
+        }
     }
 
     /// Submits a transaction and waits for its outcome.
