@@ -196,6 +196,8 @@ pub enum LaterFlaw {
     /// Founders treat the first rules like an upgrade, as releases up to 0.6.0 do: they try once,
     /// vote for any older rules, and for none above a greeting.
     FirstRulesUnguarded,
+    /// A light node believes a peer's acceptance of a transaction that the validators have refused.
+    AcceptanceBelieved,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

@@ -46,18 +46,23 @@ impl Outbox {
     /// the transaction. One peer's lie would otherwise keep it pending until it expires.
     pub(super) fn overrule_acceptances(&mut self, follower: &Follower) {
         let validators = follower.validators();
-        for sent in self.sent.values_mut() {
-            if !sent.is_accepted()
-                || sent.used.is_some()
-                || self.now < sent.since + INCLUSION_TIMEOUT
+        if validators.hooks().has_later(LaterFlaw::AcceptanceBelieved) {
+            return;
+        }
+        for sent in self.sent.values_mut().filter(|it| it.is_accepted() && it.used.is_none()) {
+            // During a stall, the acceptance may be true and the refusals stale.
+            if self.now < sent.since + INCLUSION_TIMEOUT
+                || !sent.has_missed_blocks(follower.height())
             {
                 continue;
             }
+            let is_refusal = |link| match sent.statuses.get(link) {
+                Some(Some(Err(reason))) => !sent.is_worth_repeating(reason),
+                Some(Some(Ok(())) | None) | None => false,
+            };
             let has_refused = |index: &ValidatorIndex| {
-                self.peers.iter().any(|(link, peer)| {
-                validators.peer(*index) == Some(peer.id)
-                    && matches!(sent.statuses.get(link), Some(Some(Err(why))) if !sent.is_worth_repeating(why))
-            })
+                let id = validators.peer(*index);
+                self.peers.iter().any(|(link, peer)| id == Some(peer.id) && is_refusal(link))
             };
             sent.is_overruled =
                 validators.indexes().filter(has_refused).count() > validators.faults();
@@ -88,7 +93,7 @@ impl Outbox {
                 self.confirm_refusal(&id, height);
             } else if self.now >= sent.since + INCLUSION_TIMEOUT {
                 // Peers of release 0.1.0 never respond, even when they refuse.
-                let was_skipped = height.0 >= sent.height.0.saturating_add(MIN_MISSED_BLOCKS)
+                let was_skipped = sent.has_missed_blocks(height)
                     && !(self.has_statuses || sent.statuses.is_empty() || sent.used.is_some());
                 if was_skipped && sent.submission().is_some() {
                     self.abandon(&id);
@@ -193,6 +198,11 @@ impl Outbox {
 }
 
 impl Sent {
+    /// Whether the chain, now at `height`, has had enough blocks to include it.
+    const fn has_missed_blocks(&self, height: Height) -> bool {
+        height.0 >= self.height.0.saturating_add(MIN_MISSED_BLOCKS)
+    }
+
     /// The table whose proof at `height` may confirm its refusal.
     pub(super) fn table_to_check(&self, height: Height) -> Option<TableId> {
         let refusal = self.refusal.as_ref()?;
