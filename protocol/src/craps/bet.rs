@@ -64,6 +64,16 @@ macro_rules! bets {
             }
         }
 
+        impl Bet {
+            /// The name, without the number of a family's member.
+            pub(super) const fn stem(self) -> &'static str {
+                match self {
+                    $(Self::$single => $key,)+
+                    $(Self::$family(_) => $stem,)+
+                }
+            }
+        }
+
         impl FromStr for Bet {
             type Err = UnknownBetError;
 

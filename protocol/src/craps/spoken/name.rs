@@ -118,7 +118,18 @@ fn find(typed: &str) -> Option<Bet> {
         key(&name) == typed
             || name.chars().filter(|symbol| symbol.is_alphanumeric()).eq(typed.chars())
     };
-    synonym.or_else(|| Bet::all().find(|bet| is_typed(bet.to_string())))
+    synonym.or_else(|| candidates(typed).find(|bet| is_typed(bet.to_string())))
+}
+
+/// The bets whose key may begin like `typed`. Formatting every name would take most of a look-up.
+fn candidates(typed: &str) -> impl Iterator<Item = Bet> {
+    // A name that begins with a number word has a digit there.
+    let start = typed.get(..2).filter(|start| start.bytes().all(|it| it.is_ascii_lowercase()));
+    Bet::all().filter(move |bet| {
+        let letters = bet.stem().bytes().filter(u8::is_ascii_alphabetic).take(2);
+        let has_initial = bet.stem().as_bytes().get(1) == Some(&b'_');
+        has_initial || start.is_none_or(|start| letters.eq(start.bytes()))
+    })
 }
 
 /// The number that a text consists of.
@@ -194,7 +205,7 @@ fn unknown(typed: &str) -> ParseError {
         (key(stem) == typed.trim_end_matches(|symbol: char| "-0123456789".contains(symbol)))
             .then_some(name)
     };
-    let family: Vec<String> = Bet::all().filter_map(|bet| of_family(&bet)).collect();
+    let family: Vec<String> = candidates(typed).filter_map(|bet| of_family(&bet)).collect();
     if let [first, .., last] = &family[..] {
         return ParseError::new(format!("this bet needs one of its numbers: {first} to {last}"));
     }
@@ -226,4 +237,20 @@ fn distance(one: &str, other: &str) -> usize {
         }
     }
     row.last().copied().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_bet_is_a_candidate_for_each_form_of_its_name() {
+        for bet in Bet::all() {
+            let name = bet.to_string();
+            let bare = name.replace(|symbol: char| !symbol.is_alphanumeric(), "");
+            for typed in [key(&name), key(bet.stem()), bare] {
+                assert!(candidates(&typed).any(|it| it == bet), "{name} as {typed}");
+            }
+        }
+    }
 }
