@@ -74,6 +74,8 @@
  * @property {Record<string, number>} [brought] The chips that each player had before that.
  * @property {Contest['contenders']} [contenders]
  * @property {Contest['received']} [received]
+ * @property {Tournament | null} [tournament] Releases up to 0.6.0 leave out this and `offline`.
+ * @property {string[]} [offline] The players who have lost their connection to the host, by key or prefix.
  * @property {(Partial<Contest> & {started_ms: number, bettors?: string[]}) | null} [previous] The night before.
  */
 
@@ -83,7 +85,21 @@
  * @typedef {object} Contest
  * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
  * @property {Record<string, number>} received The chips that each player has received from others.
+ * @property {Tournament | null} tournament
  */
+
+/**
+ * A night of three rounds, in which a rising stake is due at every come-out.
+ *
+ * @typedef {object} Tournament
+ * @property {number} chips The score with which everybody starts.
+ * @property {number[]} stakes The line bet that is due in each round.
+ * @property {number} come_outs The number of come-outs in each round.
+ * @property {number} played The number of come-outs whose line bets are decided.
+ * @property {number | null} next_roll The table's round of the first roll that the scores lack; `null` in a notice.
+ * @property {Record<string, Score>} scores By key or prefix. It is empty until the first roll.
+ */
+/** @typedef {{score: number, missed: number, skipped: number}} Score `missed` counts chips, and `skipped` come-outs. */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */
 
 /** @typedef {{tables: TableSummary[], open: number, next: number | null}} TablePage */

@@ -10,6 +10,8 @@
 const TAG = /^\[(night|lobby|chips|places|received)\] /;
 const PLAN =
   /^\[night\] (?:no goal, limit or break; |(?:(\d+) rolls?, through roll (\d+); )?(?:(\d+) re-buys? each; )?(?:(break) until somebody says \/back; |play (rests) until a player with bets is back; )?)$/;
+const TOURNAMENT =
+  /^\[places\] tournament of (\d+), stakes (\d+ \d+ \d+), rounds of ([1-9]\d*), played (\d+)((?:; [\da-f]{2,64} -?\d+ \d+ \d+)*)$/;
 export const STOPPED = '[night] the host has stopped';
 /** The start of the host's messages about breaks, which are apart from the other terms. */
 export const BREAKS = '[breaks] the host has turned breaks ';
@@ -20,6 +22,8 @@ export const [BREAK, BACK] = ['/break', '/back'];
 const FIXED = new Map([
   ['[lobby] waiting until the host says that everybody is in', { lobby: true }],
   ['[lobby] everybody is in', { lobby: false }],
+  ['[lobby] offline: nobody', { offline: [] }],
+  ['[places] no tournament', { tournament: null }],
   ['[places] only for nobody', { contenders: [] }],
   ['[places] open to everybody', { contenders: null }],
   ['[received] nothing', { received: {} }],
@@ -42,7 +46,29 @@ export function termsOf(notice) {
     const entries = [...notice.matchAll(/(\d+) by (\w+)/g)].map(([, amount, key]) => [key, Number(amount)]);
     return { received: Object.fromEntries(entries) };
   }
-  return FIXED.get(notice) ?? planOf(notice);
+  const offline = /^\[lobby\] offline:((?: [\da-f]{2,64})+)$/.exec(notice)?.[1];
+  if (offline) return { offline: offline.trim().split(' ') };
+  return FIXED.get(notice) ?? tournamentOf(notice) ?? planOf(notice);
+}
+
+/** @param {string} notice @returns {Partial<NightTerms> | null} */
+function tournamentOf(notice) {
+  const [, chips, stakes, each, played, rows = ''] = TOURNAMENT.exec(notice) ?? [];
+  if (!stakes) return null;
+  const scores = [...rows.matchAll(/(\w+) (\S+) (\d+) (\d+)/g)].map(([, key, score, missed, skipped]) => [
+    key,
+    { score: Number(score), missed: Number(missed), skipped: Number(skipped) },
+  ]);
+  return {
+    tournament: {
+      chips: Number(chips),
+      stakes: stakes.split(' ').map(Number),
+      come_outs: Number(each),
+      played: Number(played),
+      next_roll: null,
+      scores: Object.fromEntries(scores),
+    },
+  };
 }
 
 /** @param {string} notice @returns {Partial<NightTerms> | null} */

@@ -7,6 +7,7 @@
 
 import { ofGame } from '../ui/stored.js';
 import { RollLog } from './log.js';
+import { newerOf } from './tournament.js';
 
 /** @typedef {import('../../types.js').Night} Night */
 /** @typedef {import('../../types.js').NightResults} NightResults */
@@ -24,7 +25,7 @@ export class NightRecord {
   /** The players who are known to have had a bet decided. @type {{tonight: string[], overall: string[]}} */
   bettors = { tonight: [], overall: [] };
   /** @type {import('../../types.js').Contest} */
-  contest = { contenders: null, received: {} };
+  contest = { contenders: null, received: {}, tournament: null };
   /** When the host announced that it was stopping, on the page's clock; 0 once it is back. */
   stoppedAt = 0;
   /** Whether the page has shown the final standings. */
@@ -154,8 +155,8 @@ export class NightRecord {
   }
 
   /** Replaces the parts that are given. @param {Partial<import('../../types.js').Contest>} news */
-  updateContest({ contenders = this.contest.contenders, received }) {
-    this.contest = { contenders: contenders && [...contenders], received: received ?? this.contest.received };
+  updateContest({ contenders = this.contest.contenders, received, tournament = this.contest.tournament }) {
+    this.contest = { contenders: contenders && [...contenders], received: received ?? this.contest.received, tournament: newerOf(this.contest.tournament, tournament) };
   }
 
   /** Whether a player can have a place tonight. @param {string} key */

@@ -14,6 +14,7 @@ import { STALL_MS } from '../node/stall.js';
 import { leadOf } from '../text/format.js';
 import { words } from '../text/night.js';
 import { BREAK, BREAKS, STOPPED, isNotice, termsOf } from './notices.js';
+import { comeOutsLeft, rankedOf } from './tournament.js';
 
 /** @typedef {import('../../types.js').NightTerms} NightTerms */
 /** @typedef {import('./record.js').NightRecord} NightRecord */
@@ -22,6 +23,8 @@ import { BREAK, BREAKS, STOPPED, isNotice, termsOf } from './notices.js';
 const RETRIES_MS = [300, 700, 1000, 2000, 4000];
 /** The time for which a host that has announced its stop may still respond. */
 const STOPPING_MS = 3000;
+/** The time within which the host announces a roll's scores. */
+const NOTICE_MS = 3500;
 
 /** Fires `change` when it has changed the record. */
 export class NightState extends EventTarget {
@@ -38,6 +41,8 @@ export class NightState extends EventTarget {
   #firstRound = 1;
   /** Whether the player has asked for a break since the host's last message about breaks. */
   #hasAsked = false;
+  /** Runs while the scores in the notices may lack the latest roll. */
+  #scoring = 0;
 
   /** @param {import('../table/game.js').Game} game */
   constructor(game) {
@@ -49,7 +54,8 @@ export class NightState extends EventTarget {
       if (!game.node.condition.online) return;
       this.#clearStop();
       // The host's program may have been slower to start than the retries allow.
-      if (!this.#terms) void this.refresh();
+      if (!this.#terms || this.tournament) void this.refresh();
+      if (this.tournament?.next_roll === null) this.#awaitNotice();
     });
     game.node.addEventListener('event', (event) => {
       const { type, from, text } = /** @type {CustomEvent} */ (event).detail;
@@ -74,6 +80,32 @@ export class NightState extends EventTarget {
   /** `null` until they are known, and with an older host. */
   get terms() {
     return this.record && (this.#terms ?? this.#announcedFor(this.record));
+  }
+
+  /** The terms and scores, if the night is a tournament. */
+  get tournament() {
+    return this.record?.contest.tournament ?? null;
+  }
+
+  /** Whether the night is a tournament whose scores include the table's latest roll. */
+  get isScored() {
+    const { tournament } = this;
+    if (!tournament) return false;
+    if (!comeOutsLeft(tournament)) return true;
+    return tournament.next_roll === null ? !this.#scoring : tournament.next_roll >= (this.#game.seat?.round ?? 0);
+  }
+
+  /** The tournament's players by place, with their names. */
+  get ranked() {
+    const { record, tournament } = this;
+    if (!record || !tournament) return [];
+    const keys = [...record.night.overall.players, ...(this.#game.scene?.players ?? [])].map(({ key }) => key);
+    return rankedOf(tournament, keys).map((row) => ({ ...row, ...this.#game.node.company.person(row.key) }));
+  }
+
+  /** Whether another player has lost their connection to the host. @param {string} key */
+  isOffline(key) {
+    return key !== this.#game.node.key.peer && Boolean(this.terms?.offline?.some((prefix) => key.startsWith(prefix)));
   }
 
   /** The first round of the night, as far as it is known. */
@@ -136,11 +168,20 @@ export class NightState extends EventTarget {
         if (record.stoppedAt && askedAt > record.stoppedAt + STOPPING_MS) this.#clearStop();
         if (terms?.started_ms !== record.night.started_ms) continue;
         this.#adopt(record, terms);
-        if (record.night.is_open || terms.closed) return;
+        const isBehind = terms.tournament?.next_roll && this.tournament && !this.isScored;
+        if (record.night.is_open ? !isBehind : terms.closed) return;
       } catch (error) {
         if (!hasCode(error, 'busy', 'unreachable', 'timed_out') || !this.#game.node.condition.online) return;
       }
     }
+  }
+
+  #awaitNotice() {
+    clearTimeout(this.#scoring);
+    this.#scoring = window.setTimeout(() => {
+      this.#scoring = 0;
+      this.#changed();
+    }, NOTICE_MS);
   }
 
   #review() {
@@ -186,6 +227,10 @@ export class NightState extends EventTarget {
       const terms = termsOf(notice);
       if (record && terms) {
         this.#announced = { record, terms: { ...this.#announcedFor(record), ...terms } };
+        if ((terms.tournament?.played ?? 0) > (this.tournament?.played ?? 0)) {
+          clearTimeout(this.#scoring);
+          this.#scoring = 0;
+        }
         record.updateContest(terms);
         this.#changed();
       }

@@ -12,9 +12,15 @@ import { words } from '../text/night.js';
 
 const text = words.terms;
 
+/** Returns the three sentences of `Tournament::rules`. @param {import('../../types.js').Tournament} tournament */
+export function tournamentRules({ chips: n, stakes }) {
+  return text.tournament.map((rule) => say(rule, { n: chips(n), stakes: stakes.map(chips).join(text.then) }));
+}
+
 /** Returns a short sentence for each term; none while they are unknown. @param {Terms | null} terms */
 export function describeTerms(terms) {
   if (!terms) return [];
+  if (terms.tournament) return tournamentRules(terms.tournament);
   const { goal, rebuys, equal_chips: level } = terms;
   return [
     goal ? say(goal.rolls === 1 ? text.oneRoll : text.goal, { n: chips(goal.rolls) }) : text.noGoal,
@@ -26,5 +32,5 @@ export function describeTerms(terms) {
 /** Returns one line for somebody who has not bet tonight; an empty one if the host has set no terms. @param {Terms | null} terms */
 export function termsForArrival(terms) {
   if (terms?.contenders) return text.late;
-  return terms?.goal || terms?.rebuys || terms?.equal_chips ? describeTerms(terms).join(' ') : '';
+  return terms?.tournament || terms?.goal || terms?.rebuys || terms?.equal_chips ? describeTerms(terms).join(' ') : '';
 }

@@ -14,6 +14,12 @@ export const words = {
     rebuys: '{n} re-buys each.',
     noLimit: 'Re-buys on request.',
     equal: 'All are topped up to {n} chips.',
+    tournament: [
+      'Everybody starts with {n}, and the top score after three rounds wins.',
+      'Bet the stake on Pass or Don’t pass at every come-out: {stakes}.',
+      'A stake that you skip counts as lost.',
+    ],
+    then: ', then ',
     late: 'The counted rolls are over. You can play the last hand, but get no place.',
   },
   lobby: {
