@@ -86,6 +86,7 @@
  * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
  * @property {Record<string, number>} received The chips that each player has received from others.
  * @property {Tournament | null} tournament
+ * @property {Record<string, number>} brought With equal chips, what each player had before the top-up.
  */
 
 /**

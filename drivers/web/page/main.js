@@ -15,6 +15,7 @@ import { later, preload } from './ui/later.js';
 import { holdEntries } from './night/hold.js';
 import { isSandbox } from './node/routes.js';
 import { Members } from './social/members.js';
+import { Presence } from './tournament/presence.js';
 import { Rebuy } from './menu/rebuy.js';
 import { Screen, emptyTable } from './table/screen.js';
 import { Sheet } from './ui/sheet.js';
@@ -39,6 +40,7 @@ const game = new Game(node);
 dispatchEvent(new CustomEvent('game', { detail: game }));
 const rebuy = new Rebuy(game);
 const members = new Members(game);
+new Presence(game);
 /** Resolves when the parts at the end of this file are connected. */
 const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
 const openLobby = () => void connected.then(() => lobby.open());
@@ -132,7 +134,7 @@ new Menu(game, rebuy, members, () => [
   { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
   { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
-const tv = new Tv(game, standings, members);
+const tv = new Tv(game, standings, members, tableParts.dice);
 const nights = new Nights(game);
 game.addEventListener('invitation', () => void tv.showCode());
 connectChat(chat);

@@ -315,7 +315,7 @@ test('a night of 20 rolls and a rematch, without the terminal', async (context) 
 test('a night with a lobby, a second key, a latecomer and a rematch with equal chips', async (context) => {
   // The first roll cannot be a seven-out, so the last hand always goes on after the goal.
   const flags = ['--lobby', '--rolls', '1', '--rebuys', '0'];
-  const terms = /Best net result after one hand wins\. ?No re-buys\./;
+  const terms = /Win the most chips in one shooter’s turn\. ?No extra chips/;
   const [browser, night] = await Promise.all([launch(), Night.start(flags, { window_ms: 0 })]);
   context.after(() => browser.close().finally(() => night.close()));
   const phone = (link = night.link) => arrive(browser, link, SIZES.small);
@@ -396,6 +396,8 @@ test('a night with a lobby, a second key, a latecomer and a rematch with equal c
     while (await room.roll());
     await room.shows('#closing[data-night="2"]');
     const standings = await room.standings(2);
+    // The screen adds the chips that each player brought to the top-up.
+    for (const row of standings.tonight) row[2] = level;
     await room.checkClosing(standings);
     assert.deepEqual(
       standings.tonight.map(([place, , , chips, net]) => [place > 0, chips - net]),

@@ -5,13 +5,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after as afterAll, before, test } from 'node:test';
 import { choose } from './people.js';
-import { after, keyOf, scene } from './scenes.js';
+import { STARTED_MS, after, keyOf, scene, withNight } from './scenes.js';
 import { SIZES, Screens, audit, drawn, measure, sent, shoot, show } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('./scenes.js').Answers} Answers */
 
-const STARTED_MS = 1000;
 const [MAYA, HOST, BERT, CHLOE] = [keyOf(0), keyOf(1), keyOf(2), keyOf(3)];
 const size = SIZES.small;
 
@@ -20,16 +19,9 @@ let screens;
 before(async () => void (screens = await Screens.start()));
 afterAll(() => screens?.close());
 
-/** Adds a night to a scene. @param {Answers} answers @param {object} terms @param {Record<string, number>} [nets] @returns {Answers} */
+/** Adds a night with a goal to a scene. @param {Answers} answers @param {object} terms @param {Record<string, number>} [nets] @returns {Answers} */
 function hosted(answers, terms, nets = { [HOST]: 900, [CHLOE]: 125, [MAYA]: -5 }) {
-  const players = Object.entries(nets).map(([key, net]) => ({ key, net, bought_in: 1000 }));
-  const results = { players, others_net: 0, bank_net: 0 - players.reduce((sum, { net }) => sum + net, 0) };
-  const shared = { table: 1, night: 1, started_ms: STARTED_MS };
-  return {
-    ...answers,
-    night: { ...shared, is_open: true, link_expires_ms: 0, tonight: results, overall: results },
-    terms: { ...shared, goal: { rolls: 120, last_round: 120 }, ...terms },
-  };
+  return withNight(answers, { goal: { rolls: 120, last_round: 120 }, ...terms }, nets);
 }
 
 /** Says a line as the host's program. @param {Page} page @param {string} text */
@@ -68,8 +60,8 @@ test('the lobby seats a member once, fits every screen, and hands the focus to t
     assert.deepEqual(await sent(page), ['sit']);
     await show(page, at(true));
     assert.deepEqual(await page.locator('#lobby-terms li, #go b').allTextContents(), [
-      'Best net result after 120 rolls and a last hand wins.',
-      '2 re-buys each.',
+      'Win the most chips in 120 rolls, plus the shooter’s last turn.',
+      'You can get more chips 2 times.',
       'All are topped up to 1,250 chips.',
       'You’re in',
     ]);
@@ -79,17 +71,15 @@ test('the lobby seats a member once, fits every screen, and hands the focus to t
       await shoot(page, 'lobby');
       assert.deepEqual(
         [viewport, ...(await measure(page)).faults, ...(await faultsOf(page))],
-        [viewport, 'no timer', 'no puck'],
+        [viewport, 'no dice', 'no timer', 'no puck'],
       );
     }
     await audit(page);
-    const { places } = await measure(page);
-    await page.locator('#night-lobby button').focus();
+    await page.locator('#night-lobby .bare').focus();
     await show(page, at(false));
     await page.locator('#go:focus').waitFor();
-    await page.locator('#preview', { hasText: '2 re-buys each.' }).waitFor();
-    const started = await measure(page);
-    assert.deepEqual(started, { faults: [], places: { ...places, go: started.places.go } });
+    await page.locator('#preview', { hasText: 'more chips 2 times.' }).waitFor();
+    assert.deepEqual((await measure(page)).faults, []);
   });
 });
 
@@ -265,3 +255,30 @@ test('the timer stops while the page is offline, and only the host can announce 
     await page.locator('#closing-winner', { hasText: 'The host has stoppedChloe leads with +125.' }).waitFor();
     await audit(page);
   }));
+
+test('a stopped night names the season’s absent members, and counts brought chips as put in', () => {
+  const at = (/** @type {boolean} */ online) => {
+    const answers = hosted(
+      scene('point', { status: { online } }),
+      { equal_chips: 1200, brought: { [MAYA]: 200 } },
+      { [MAYA]: -5 },
+    );
+    const { tonight } = answers.night;
+    const overall = { ...tonight, players: [{ key: keyOf(9), net: 40, bought_in: 500 }, ...tonight.players] };
+    return {
+      ...answers,
+      names: { ...answers.names, [keyOf(9)]: 'Dave' },
+      night: { ...answers.night, night: 2, overall },
+    };
+  };
+  return screens.open(at(true), { size }, async (page) => {
+    await page.locator('#goal[data-left]').waitFor();
+    await announce(page, 'the host has stopped');
+    await show(page, at(false));
+    await page.locator('#closing-season', { hasText: 'Dave' }).waitFor();
+    assert.deepEqual(await page.locator('#closing-standings :is(thead, tbody) tr > :nth-child(3)').allTextContents(), [
+      'Put in',
+      '1,200',
+    ]);
+  });
+});

@@ -192,6 +192,35 @@ export function after(answers, dice, call, nets = {}) {
   };
 }
 
+export const STARTED_MS = 1000;
+
+/** Adds an open night to a scene. @param {Answers} answers @param {object} terms @param {Record<string, number>} nets @returns {Answers} */
+export function withNight(answers, terms, nets) {
+  const players = Object.entries(nets).map(([key, net]) => ({ key, net, bought_in: 1000 }));
+  const results = { players, others_net: 0, bank_net: 0 - players.reduce((sum, { net }) => sum + net, 0) };
+  const shared = { table: 1, night: 1, started_ms: STARTED_MS };
+  return {
+    ...answers,
+    night: { ...shared, is_open: true, link_expires_ms: 0, tonight: results, overall: results },
+    terms: { ...shared, ...terms },
+  };
+}
+
+/**
+ * The usual tournament, in which nobody has missed a stake.
+ *
+ * @param {number} played @param {Record<string, number>} [scores] @param {number | null} [nextRoll]
+ * @returns {import('../types.js').Tournament}
+ */
+export const tournament = (played, scores = {}, nextRoll = null) => ({
+  chips: 500,
+  stakes: [10, 25, 50],
+  come_outs: 8,
+  played,
+  next_roll: nextRoll,
+  scores: Object.fromEntries(Object.entries(scores).map(([key, score]) => [key, { score, missed: 0, skipped: 0 }])),
+});
+
 /** One of each state that the screen must hold without moving. @type {Record<string, () => Answers>} */
 export const STATES = {
   comeout: () => scene('comeout', { shooter: 0, round: 1 }),

@@ -13,20 +13,24 @@ import { gunzipSync } from 'node:zlib';
 import { pageFiles, pathOf } from './source.js';
 
 const SCRIPT = '<script type="module" src="main.js"></script>';
+const NO_MDBOOK = spawnSync('mdbook', ['--version']).status !== 0 && 'needs mdBook';
 
+/** The copy's directory `drivers`. */
 let checkout = '';
 /** @type {import('node:child_process').ChildProcess[]} */
 const servers = [];
 
 beforeEach(() => {
-  checkout = mkdtempSync(join(tmpdir(), 'bitcraps site '));
-  for (const path of ['web/files.txt', 'web/page', 'sandbox/site', 'sandbox/page', 'sandbox/built'])
+  checkout = join(mkdtempSync(join(tmpdir(), 'bitcraps site ')), 'drivers');
+  for (const path of ['web/files.txt', 'web/page', 'sandbox/site', 'sandbox/page', 'sandbox/built', 'docs/book'])
     cpSync(new URL(`../../${path}`, import.meta.url), join(checkout, path), { recursive: true });
   cpSync(pathOf('built/'), join(checkout, 'web/built'), { recursive: true });
+  writeFileSync(join(checkout, 'docs/book/SUMMARY.md'), '# Summary\n\n[Front](../README.md)\n');
+  writeFileSync(join(checkout, 'docs/README.md'), '# Front\n\n[source](../web/page/index.html), `[code](kept)`\n');
 });
 afterEach(() => {
   for (const server of servers.splice(0)) server.kill('SIGKILL');
-  rmSync(checkout, { recursive: true });
+  rmSync(join(checkout, '..'), { recursive: true });
 });
 
 /** @param {string} path */
@@ -81,6 +85,32 @@ for (const newline of ['\n', '\r\n']) {
   });
 }
 
+test('with only Python, the manual is plain text, whose links lead to copies of source files', () => {
+  const python = String(spawnSync('python3', ['-c', 'import sys; print(sys.executable)']).stdout).trim();
+  assert.equal(spawnSync(python, ['sandbox/site', 'out'], { cwd: checkout, env: { PATH: checkout } }).status, 0);
+  const copy = 'source/drivers/web/page/index.html.html';
+  const text = `[source](<a href="${copy}">../web/page/index.html</a>), \`[code](kept)\``;
+  assert.ok(String(read('out/manual/index.html')).includes(text));
+  assert.match(String(read(`out/manual/${copy}`)), /&lt;script type="module"/);
+});
+
+test('the book refuses dead links and anchors, unlisted pages and foreign directories', { skip: NO_MDBOOK }, () => {
+  /** @param {string} folder */
+  const build = (folder) => spawnSync('python3', ['docs/book/build', folder], { cwd: checkout, encoding: 'utf8' });
+  assert.equal(build('out').status, 0);
+  assert.match(build('web').stderr, /neither empty nor an earlier book/);
+  edit('docs/README.md', () => '# Front\n\n[a](#front) [b](#back) [c](gone.rs)\n');
+  for (const args of [['init'], ['add', 'drivers/docs']])
+    spawnSync('git', args, { cwd: join(checkout, '..'), env: { PATH: process.env.PATH } });
+  const { status, stderr } = build('out');
+  assert.deepEqual(stderr.trim().split('\n'), [
+    'error: drivers/docs/book/SUMMARY.md: drivers/docs/book/README.md is not listed',
+    'error: index.html: index.html has no anchor #back',
+    'error: index.html: source/drivers/docs/gone.rs.html does not exist',
+  ]);
+  assert.equal(status, 1);
+});
+
 test('a second run replaces its own files, and no others', () => {
   mkdirSync(join(checkout, 'out'));
   writeFileSync(join(checkout, 'out/CNAME'), 'mine');
@@ -114,6 +144,7 @@ test('the server leads to the sandbox, and sends only the site, with its types a
   const { url } = await serve();
   site('out');
   assert.equal((await fetch(url.origin)).url, `http://127.0.0.1:${url.port}/sandbox.html`);
+  assert.equal((await fetch(`${url.origin}/manual/`)).url, `${url.origin}/manual/index.html`);
   for (const [name, type, source] of /** @type {const} */ ([
     ['index.html', 'text/html; charset=utf-8', read('out/index.html')],
     ['sandbox/main.js?retry=1', 'text/javascript; charset=utf-8', read('sandbox/page/main.js')],
@@ -150,7 +181,10 @@ test('a second server takes a free port, revalidates cached files, and both stop
   first.child.kill('SIGINT');
   second.child.kill('SIGTERM');
   for (const { exited, url } of [first, second])
-    assert.deepEqual(await exited, { status: 0, output: `Open ${url}\nPress Ctrl-C to stop.\n` });
+    assert.deepEqual(await exited, {
+      status: 0,
+      output: `Open ${url}\nThe manual is at ${url.origin}/manual/\nPress Ctrl-C to stop.\n`,
+    });
 });
 
 test('the sandbox has a description for link previews, and names its source only if told', () => {

@@ -17,12 +17,15 @@ const ARROWS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], Arrow
 
 /** @param {HTMLElement} group */
 const visibleSpots = (group) =>
-  [.../** @type {NodeListOf<HTMLElement>} */ (group.querySelectorAll('.spot'))].filter((spot) => spot.offsetParent);
+  [.../** @type {NodeListOf<HTMLElement>} */ (group.querySelectorAll('.spot:not([inert])'))].filter(
+    (spot) => spot.offsetParent,
+  );
 
 /** Gives a group a tab stop if it has none, or if a new layout has hidden it. @param {HTMLElement} group */
 export function keepTabStop(group) {
   const stop = /** @type {HTMLElement | null} */ (group.querySelector('.spot[tabindex="0"]'));
-  if (!stop || (stop.closest('#centre') && !stop.offsetParent)) moveTabStop(group, group.querySelector('.spot'));
+  if (!stop || stop.inert || (stop.closest('#centre') && !stop.offsetParent))
+    moveTabStop(group, group.querySelector('.spot'));
 }
 
 /** @param {HTMLElement} group @param {Element | null} spot */

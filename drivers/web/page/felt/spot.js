@@ -22,6 +22,7 @@ import { showStakes } from './stakes.js';
  * @property {import('../../types.js').Roll | null} roll The roll whose results are lit.
  * @property {string[]} hinted The bets that the player is invited to tap.
  * @property {boolean} isTv Whether the page's player is shown like any other.
+ * @property {boolean} isSimple Whether the empty spots that need a point are blank, for a newcomer.
  */
 
 /** The most markers on one spot. The last one counts the rest. */
@@ -127,7 +128,9 @@ export class Spot {
     if (!isTv || !showStakes(this.#friends, friends, covers)) this.#showMarkers(friends);
     this.#showResult(view);
     const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
+    const isUnused = !own.length && !friends.length && !element.matches('[data-result], :focus');
     mark(element, {
+      inert: view.isSimple && isUnused && element.matches('.come, .dont-come, .odds, .lay, .shelf'),
       'data-bet': this.bet,
       'data-up': wagers.up(this.bet) || null,
       'data-sent': wagers.sent(this.bet) || null,

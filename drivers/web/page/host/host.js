@@ -5,7 +5,7 @@
  * @module
  */
 
-import { shareable, shortCode } from '../menu/invite.js';
+import { describeLink, isUsedUp, shareable, shortCode } from '../menu/invite.js';
 import { chips, say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
 import { h, put, redraw } from '../ui/dom.js';
@@ -107,11 +107,12 @@ export class HostTools extends EventTarget {
   }
 
   #changed() {
-    const shortage = hostLink.state?.game?.shortage;
+    const { shortage, invitation } = hostLink.state?.game ?? {};
     const news = [
       ...this.#news(),
       ...this.#transfers(),
       ...(shortage ? [`${describe(shortage)} ${words.makeRoom}`] : []),
+      ...(invitation && isUsedUp(invitation) ? [describeLink(invitation)] : []),
     ];
     const message = hostLink.isHeld ? news.find((line) => !this.#announced.includes(line)) : words.stale;
     this.#announced = news;
@@ -138,46 +139,54 @@ export class HostTools extends EventTarget {
     this.#drawReturns(state.returns);
     this.#drawRoom(game?.shortage);
     for (const section of [this.#table, this.#players, this.#link]) section.hidden = !game;
-    this.#terms.show(state);
+    this.#terms.show(state, Boolean(this.game.table?.history.length));
     if (!game) return;
     const isOwn = (/** @type {Player} */ player) => player.peer === this.game.node.key.peer;
     // The host's own player passes the dice from the menu, and keeps the seat.
     const shooter = game.players.find((player) => player.peer === game.shooter && !isOwn(player));
     const isInLobby = game.paused && state.night?.in_lobby;
     const close = () => this.#sheet?.close();
-    redraw(this.#table, [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night], () => [
-      h('h3', {}, words.table),
-      game.is_open
-        ? h(
-            'div',
-            { class: 'row' },
-            isInLobby ? this.#tool('start', undefined, close) : this.#tool(game.paused ? 'resume' : 'pause'),
-            game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
-          )
-        : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),
-      !game.is_open && state.night && this.#tool('play_again', undefined, close),
-      !game.is_open && state.night && this.#tool('play_equal', undefined, close),
-      game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),
-    ]);
+    redraw(
+      this.#table,
+      [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night, state.night?.tournament],
+      () => [
+        h('h3', {}, words.table),
+        game.is_open
+          ? h(
+              'div',
+              { class: 'row' },
+              isInLobby ? this.#tool('start', undefined, close) : this.#tool(game.paused ? 'resume' : 'pause'),
+              game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
+            )
+          : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),
+        !game.is_open && state.night && this.#tool('play_again', undefined, close),
+        !game.is_open && state.night && !state.night.tournament && this.#tool('play_equal', undefined, close),
+        game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),
+      ],
+    );
     /** @param {Player} player @returns {Tool[]} */
     const toolsFor = (player) =>
       /** @type {Tool[]} */ ([
-        'give',
+        ...(state.night?.tournament ? [] : ['give']),
         includes(game.muted, player) ? 'unmute' : 'mute',
         includes(game.removed, player) ? 'readmit' : 'remove',
       ]).filter((tool) => !isOwn(player) || (tool !== 'mute' && tool !== 'remove'));
     const transfers = this.#transfers();
-    redraw(this.#players, [transfers, game.players, game.buy_in, game.muted, game.removed, game.is_open], () => [
-      h('h3', {}, words.players),
-      ...transfers.map((line) => h('p', { class: 'card' }, line)),
-      ...game.players.map((player) =>
-        this.#row(
-          isOwn(player) ? say(words.you, { name: player.called }) : player.called,
-          player,
-          game.is_open ? toolsFor(player) : [],
+    redraw(
+      this.#players,
+      [transfers, game.players, game.buy_in, game.muted, game.removed, game.is_open, state.night?.tournament],
+      () => [
+        h('h3', {}, words.players),
+        ...transfers.map((line) => h('p', { class: 'card' }, line)),
+        ...game.players.map((player) =>
+          this.#row(
+            isOwn(player) ? say(words.you, { name: player.called }) : player.called,
+            player,
+            game.is_open ? toolsFor(player) : [],
+          ),
         ),
-      ),
-    ]);
+      ],
+    );
     redraw(this.#link, [state.ticket, game.invitation, game.shortage?.room], () => this.#invitation(state, game));
   }
 
@@ -234,27 +243,12 @@ export class HostTools extends EventTarget {
 
   /** @param {HostState} state @param {HostedGame} game */
   #invitation({ page, ticket, is_group_ticket: isValid }, { invitation, shortage }) {
-    const free = invitation ? invitation.places - invitation.taken : 0;
-    const until = new Date(invitation?.expires_ms ?? 0).toLocaleString(undefined, {
-      weekday: 'short',
-      hour: 'numeric',
-      minute: '2-digit',
-    });
     const terms =
       !isValid || !invitation
         ? words.revoked
-        : invitation.expired
-          ? words.expired
-          : shortage
-            ? describe(shortage)
-            : free === 0
-              ? words.full
-              : say(invitation.needs_approval ? words.termsApproved : words.terms, {
-                  free,
-                  places: invitation.places,
-                  n: chips(invitation.buy_in),
-                  until,
-                });
+        : shortage && !invitation.expired
+          ? describe(shortage)
+          : describeLink(invitation);
     return [
       h('h3', {}, words.link),
       h('p', { id: 'link-terms' }, terms),

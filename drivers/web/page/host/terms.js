@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The host's tools for the terms of a night: its goal, its limit on re-buys, and its bots.
+ * The host's tools for the terms of a night: whether it is a tournament, its goal, its limit on re-buys, and its bots.
  *
  * @module
  */
@@ -9,6 +9,7 @@ import { say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
 import { h, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
+import { setTournament } from './host-link.js';
 
 /** @typedef {(request: {type: string} & Record<string, unknown>, done: string) => Promise<void>} Use Runs a tool, and confirms it. */
 
@@ -21,11 +22,13 @@ export class TermsTools {
   /** @type {import('./host-link.js').Settings} */
   #settings = { rolls: null, rebuys: null, bots: 0, max_bots: 0 };
   #title = h('h3');
+  #about = h('p', { class: 'quiet' }, words.tournament);
   #bots = h('bdi', { id: 'bot-count' });
   #use;
   #form;
   #add;
   #remove;
+  #switch;
 
   /** @param {import('../ui/forms.js').Alerts} alerts @param {Use} use */
   constructor(alerts, use) {
@@ -48,17 +51,22 @@ export class TermsTools {
       use({ type: 'set_bots', count: this.#settings.bots + step }, done);
     this.#add = action(alerts, words.addBot, change(1, words.botAdded));
     this.#remove = action(alerts, words.removeBot, change(-1, words.botRemoved));
+    this.#switch = action(alerts, '', () => use(setTournament(!this.#settings.tournament), words.saved), {
+      id: 'tournament-switch',
+    });
     this.element = h(
       'section',
       { id: 'night-terms', class: 'stack' },
       this.#title,
+      this.#about,
+      this.#switch,
       this.#form,
       h('div', { class: 'host-row' }, this.#bots, h('div', { class: 'row' }, this.#remove, this.#add)),
     );
   }
 
-  /** @param {import('./host-link.js').HostState} state */
-  show({ night, game }) {
+  /** @param {import('./host-link.js').HostState} state @param {boolean} hasRolled */
+  show({ night, game }, hasRolled) {
     this.element.hidden = !night;
     if (!night) return;
     for (const name of /** @type {const} */ (['rolls', 'rebuys'])) {
@@ -66,6 +74,10 @@ export class TermsTools {
       if (night[name] !== this.#settings[name]) input.value = String(night[name] ?? '');
     }
     this.#settings = night;
+    this.#form.hidden = Boolean(night.tournament);
+    this.#switch.hidden = night.tournament === undefined || Boolean(game?.is_open && hasRolled);
+    this.#about.hidden = this.#switch.hidden && !night.tournament;
+    tell(this.#switch, night.tournament ? words.toOrdinary : words.toTournament);
     tell(this.#title, game?.is_open ? words.title : words.next);
     tell(this.#bots, say(words.bots, { n: night.bots }));
     this.#add.disabled = night.bots >= night.max_bots;

@@ -6,16 +6,19 @@
  * @module
  */
 
+import { hostLink } from '../host/host-link.js';
 import { isLoopback, pageUrl } from '../join/address.js';
 import { groupLink } from '../join/group-link.js';
 import { ticketFor } from '../join/keys.js';
 import { post, retry } from '../node/server.js';
+import { chips, leadOf, say } from '../text/format.js';
 import { joinText } from '../text/join.js';
 import { menuText } from '../text/menu.js';
 import { copyable } from '../ui/device.js';
 import { h, put, s } from '../ui/dom.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
+/** @typedef {import('../../api.js').GameInvitationView} LinkTerms */
 
 /** The light border that scanners need, in modules. */
 const QUIET_ZONE = 4;
@@ -34,13 +37,37 @@ export async function joinCode(node) {
   return { link, code: qrCode(node, link, words.code) };
 }
 
+/** Whether the group link has filled or expired. @param {LinkTerms} terms */
+export const isUsedUp = ({ revoked, expired, taken, places }) => !revoked && (expired || taken >= places);
+
+/** Describes the group link's places and expiry. @param {LinkTerms} terms @param {number} [leadMs] How far its clock is ahead. */
+export function describeLink(terms, leadMs = 0) {
+  const { host } = menuText;
+  const { places, taken } = terms;
+  if (terms.revoked) return host.revoked;
+  if (isUsedUp(terms))
+    return `${terms.expired ? host.expired : host.full} ${hostLink.state ? host.renew : words.renew}`;
+  const until = new Date(terms.expires_ms - leadMs).toLocaleString([], {
+    weekday: 'short',
+    hour: 'numeric',
+    minute: '2-digit',
+  });
+  const values = { free: places - taken, places, n: chips(terms.buy_in), until };
+  return say(terms.needs_approval && hostLink.state ? host.termsApproved : host.terms, values);
+}
+
+/** Says where to type a short code. @param {{address: string, code: string}} short */
+export function spellCode({ address, code }) {
+  const [open, type] = joinText.code.spoken;
+  return [`${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code)];
+}
+
 /** Returns a paragraph that shows the group link's short code, once the server has told it. @param {string} link */
 export function shortCode(link) {
   const paragraph = h('p', { class: 'short-code', hidden: true });
-  const [open, type] = joinText.code.spoken;
   post('code', { type: 'show', ticket: link }).then(
-    ({ address, code }) => {
-      put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
+    (short) => {
+      put(paragraph, ...spellCode(short));
       paragraph.hidden = false;
     },
     () => {},
@@ -77,11 +104,13 @@ export function shareable(node, id, link) {
   ];
 }
 
-/** Returns the contents of the menu's invitation sheet. @param {PageNode} node @param {number | null} table */
-export async function invitation(node, table) {
+/** Returns the contents of the menu's invitation sheet. @param {PageNode} node @param {number | null} table @param {import('../../types.js').GameView | null} view */
+export async function invitation(node, table, view) {
+  const terms = view?.invitation && h('p', { class: 'quiet' }, describeLink(view.invitation, leadOf(node.condition)));
   const group = await joinCode(node);
-  if (group) return [h('p', {}, words.group), shortCode(group.link), ...shareable(node, 'invite-link', group.link)];
-  if (node.privateTicket()) return [h('p', {}, words.private)];
+  if (group)
+    return [h('p', {}, words.group), shortCode(group.link), ...shareable(node, 'invite-link', group.link), terms];
+  if (node.privateTicket()) return [h('p', {}, words.private), terms];
   const fragment = [table !== null && `table=${table}`, ticketFor(node)].filter(Boolean).join('&');
-  return [h('p', {}, words.watch), ...shareable(node, 'invite-link', pageUrl() + (fragment && `#${fragment}`))];
+  return [h('p', {}, words.watch), ...shareable(node, 'invite-link', pageUrl() + (fragment && `#${fragment}`)), terms];
 }

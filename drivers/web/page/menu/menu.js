@@ -88,6 +88,7 @@ export class Menu {
         open: () => host.open(),
       },
       rebuy.isPossible &&
+        !game.night.tournament &&
         (rebuy.isPending
           ? { label: joinText.rebuy.withdraw, open: () => rebuy.withdraw() }
           : { label: joinText.rebuy.ask, open: () => rebuy.request() }),
@@ -100,7 +101,8 @@ export class Menu {
       },
       !isSandbox() && {
         label: menuText.invite.entry,
-        open: async () => this.#show(menuText.invite.title, ...(await invitation(game.node, game.id))),
+        open: async () =>
+          this.#show(menuText.invite.title, ...(await invitation(game.node, game.id, this.members.view))),
       },
       ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },

@@ -8,6 +8,7 @@
 import { say, sentence } from '../text/format.js';
 import { joinText } from '../text/join.js';
 import { words as nightWords } from '../text/night.js';
+import { words as tournamentWords } from '../text/tournament.js';
 import { execute } from '../ui/forms.js';
 
 /** A player is short of chips with at most this share of a buy-in. */
@@ -55,6 +56,7 @@ export class Rebuy extends EventTarget {
   /** Why the host's program would decline a request, or an empty string. */
   get refusal() {
     const { night, node } = this.game;
+    if (night.tournament) return tournamentWords.noRebuys;
     const rebuys = night.terms?.rebuys;
     if (!rebuys || !this.#membership) return '';
     const bought = night.record?.night.tonight.players.find(({ key }) => key === node.key.peer)?.bought_in ?? 0;

@@ -15,6 +15,7 @@ import { avatar } from '../ui/avatar.js';
 import { byId, h, mark, put, s, tell } from '../ui/dom.js';
 import { action } from '../ui/forms.js';
 import { icon } from '../ui/icons.js';
+import { loadStyles } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { MAX_LINES, TEXT, charted, diceChart, seriesChart } from './charts.js';
 import { saveCsv, savePicture } from './files.js';
@@ -24,21 +25,10 @@ import { seasonOf, standingsOf } from './tables.js';
 /** @typedef {import('./charts.js').Shape} Shape */
 /** @typedef {import('../ui/dom.js').Child} Child */
 
-const STYLES_RETRY_MS = 3000;
 const MESSAGE_MS = 8000;
 const CONFETTI = 12;
 /** A longer headline gets a smaller font. */
 const LONG_TITLE = 32;
-
-/** Loads the styles long before they are needed, because the server may stop when the night ends. */
-function loadStyles() {
-  const link = h('link', { rel: 'stylesheet', href: new URL('closing.css', import.meta.url).href });
-  link.addEventListener('error', () => {
-    link.remove();
-    setTimeout(loadStyles, STYLES_RETRY_MS);
-  });
-  document.head.append(link);
-}
 
 export class Closing {
   #game;
@@ -97,7 +87,8 @@ export class Closing {
     this.#game = game;
     this.#toTable.addEventListener('click', leave);
     hostLink.addEventListener('change', () => this.#summary && this.#drawNext(this.#summary));
-    loadStyles();
+    // The server may stop when the night ends, so the styles load long before.
+    loadStyles(new URL('closing.css', import.meta.url));
     // The table's own message line is hidden.
     game.addEventListener(
       'tell',
@@ -176,6 +167,9 @@ export class Closing {
     tell(this.#outlook, outlooks[kind]);
     this.#outlook.hidden = canStart;
     this.#again.hidden = !canStart;
+    // A tournament always has equal chips.
+    for (const part of this.#again.querySelectorAll('#closing-equal, #closing-equal-how'))
+      mark(part, { hidden: Boolean(hostLink.state?.night?.tournament) });
     this.#toTable.hidden = kind !== 'missed';
     this.#footer.hidden = kind === 'stopped';
   }

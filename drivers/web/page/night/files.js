@@ -6,7 +6,7 @@
  */
 
 import { csvOf } from '../social/book.js';
-import { say, signed } from '../text/format.js';
+import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
 import { noteOf, words as social } from '../text/social.js';
 import { colourOf, initialOf } from '../ui/avatar.js';
@@ -26,26 +26,40 @@ const MAX_ROWS = 32;
 const fileName = ({ night }, extension) => `bitcraps-night-${night}.${extension}`;
 
 /** Returns the standings, with the columns of `bitcraps standings --csv --wide` that a closed table has. @param {Summary} summary */
-export function standingsCsv({ night, rows, others, bank }) {
+export function standingsCsv({ night, rows, others, bank, isScored }) {
   const period = `night ${night}`;
+  const scored = (/** @type {(string | number)[]} */ ...cells) => (isScored ? cells : []);
   return csvOf([
-    ['period', 'kind', 'rank', 'player', 'key', 'bought_in', 'chips', 'net', 'place', 'received'],
+    [
+      'period',
+      'kind',
+      'rank',
+      'player',
+      'key',
+      'bought_in',
+      'chips',
+      'net',
+      'place',
+      'received',
+      ...scored('score', 'missed'),
+    ],
     ...[...rows]
       .sort((a, b) => a.rank - b.rank)
-      .map(({ rank, name, key, boughtIn, chips, net, place, received }) => [
+      .map(({ rank, name, key, boughtIn, chips: held, net, place, received, score, missed }) => [
         period,
         'player',
         rank,
         name,
         key,
         boughtIn,
-        chips ?? '',
+        held ?? '',
         net,
         place ?? '',
         received,
+        ...scored(score ?? '', missed ?? ''),
       ]),
-    ...(others ? [[period, 'others', '', '', '', '', '', others, '', '']] : []),
-    [period, 'bank', '', '', '', '', '', bank, '', ''],
+    ...(others ? [[period, 'others', '', '', '', '', '', others, '', '', ...scored('', '')]] : []),
+    [period, 'bank', '', '', '', '', '', bank, '', '', ...scored('', '')],
   ]);
 }
 
@@ -55,7 +69,8 @@ export const saveCsv = (summary) => save(fileName(summary, 'csv'), standingsCsv(
 /** Returns whether the browser could make the picture. @param {Summary} summary */
 export async function savePicture(summary) {
   const { figures, rows } = summary;
-  const standings = (Math.min(rows.length, MAX_ROWS + 1) + (summary.others ? 2 : 1)) * ROW + MARGIN;
+  const standings =
+    (Math.min(rows.length, MAX_ROWS + 1) + (summary.isScored ? 0 : summary.others ? 2 : 1)) * ROW + MARGIN;
   const height = HERO + standings + (figures ? RECORDS + 2 * HEADING + SERIES + DICE : 0) + MARGIN;
   const canvas = h('canvas', { width: WIDTH * PIXELS_PER_UNIT, height: height * PIXELS_PER_UNIT });
   const context = canvas.getContext('2d');
@@ -97,13 +112,13 @@ function paintHero(painter, { name, subject, title, detail }) {
 }
 
 /** @param {Painter} painter @param {Summary} summary */
-function paintStandings(painter, { rows, others, bank }) {
+function paintStandings(painter, { rows, others, bank, isScored }) {
   const [width, text] = [WIDTH - 2 * MARGIN, social.standings];
   const lines = [
     ...rows.slice(0, MAX_ROWS),
     ...(rows.length > MAX_ROWS ? [{ name: say(text.more, { n: rows.length - MAX_ROWS }), net: null }] : []),
-    ...(others ? [{ name: text.others, net: others }] : []),
-    { name: text.bank, net: bank },
+    ...(others && !isScored ? [{ name: text.others, net: others }] : []),
+    ...(isScored ? [] : [{ name: text.bank, net: bank }]),
   ];
   lines.forEach((line, index) => {
     const [y, { name, net }] = [(index + 0.5) * ROW, line];
@@ -123,10 +138,11 @@ function paintStandings(painter, { rows, others, bank }) {
       size: 13,
       room: width - 140,
     });
+    const score = 'rank' in line && line.score !== null ? chips(line.score) : '–';
     if (net !== null)
       painter.text({
-        tone: net > 0 ? 'tone-good' : net < 0 ? 'tone-bad' : 'tone-ink',
-        text: signed(net),
+        tone: isScored || !net ? 'tone-ink' : net > 0 ? 'tone-good' : 'tone-bad',
+        text: isScored ? score : signed(net),
         x: width,
         y,
         align: 'end',

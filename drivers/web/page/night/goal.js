@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * The race in the header: the rolls that are left, and the player's place and gap to the leader. Spectators see who leads.
+ * The race in the header: the rolls that are left or a tournament's round, and the player's place and gap to the leader.
+ * Spectators see who leads.
  *
  * @module
  */
@@ -8,8 +9,10 @@
 import { isSandbox } from '../node/routes.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
+import { words as tournamentWords } from '../text/tournament.js';
 import { byId, h, mark, redraw } from '../ui/dom.js';
 import { ranking } from './ranking.js';
+import { comeOutOf, comeOutsLeft, roundOf, stakeOf } from './tournament.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 
@@ -22,33 +25,60 @@ const element = h('p', { id: 'goal', role: 'status' });
 
 /** @param {Game} game @param {boolean} isTv */
 export function showGoal(game, isTv) {
-  const left = game.night.rollsLeft;
+  const { rollsLeft: left, tournament } = game.night;
   const race = raceOf(game, isTv);
   // The sandbox's header belongs to the validators.
   const isShown =
-    !game.night.isInLobby && (left !== null || (race.own?.place && race.placed.length > 1 && !isSandbox()));
+    !game.night.isInLobby &&
+    (tournament || left !== null || (race.own?.place && race.placed.length > 1 && !isSandbox()));
   document.body.classList.toggle('has-goal', Boolean(isShown));
   if (!isShown) return element.remove();
   if (!element.isConnected) byId('verified').after(element);
+  const line = describe(race);
+  const leader = () =>
+    h('span', { id: 'leader' }, ...line.map((part, index) => part && h(index === 1 ? 'bdi' : 'span', {}, part)));
+  mark(element, { 'data-round': tournament && roundOf(tournament), 'data-played': tournament?.played });
+  if (tournament) {
+    const [progress, score] = [progressOf(tournament, isTv), race.own?.score ?? null];
+    mark(element, { 'data-left': null, 'data-final': comeOutsLeft(tournament) === 1 });
+    return redraw(element, [progress, line, score], () => [
+      h('strong', {}, h('em', {}, progress)),
+      ' ',
+      leader(),
+      score !== null && h('span', { class: 'heard' }, say(tournamentWords.header.spoken, { n: chips(score) })),
+    ]);
+  }
   // The host can call the last hand early. The goal calls it before the last counted roll.
   const isLastHand = left === 0 || (left !== 1 && Boolean(game.seat?.hosting?.last_hand));
   const title = isLastHand ? text.lastHand : game.table?.name;
   mark(element, { 'data-left': left, 'data-final': isLastHand || (left ?? Infinity) <= FINAL_ROLLS });
-  const line = describe(race);
   redraw(element, [left, title, line], () => [
     isLastHand || left === null
       ? h('strong', { class: !isLastHand && 'table-name', 'aria-hidden': !isLastHand && 'true' }, h('em', {}, title))
       : h('strong', {}, h('b', {}, chips(left)), text.left[Number(left > 1)]),
     ' ',
-    h('span', { id: 'leader' }, ...line.map((part, index) => part && h(index === 1 ? 'bdi' : 'span', {}, part))),
+    leader(),
   ]);
+}
+
+/** @param {import('../../types.js').Tournament} tournament @param {boolean} isTv */
+function progressOf(tournament, isTv) {
+  const { over, last, lastOnTv, round, onTv } = tournamentWords.header;
+  return say([over, isTv ? lastOnTv : last][comeOutsLeft(tournament)] ?? (isTv ? onTv : round), {
+    round: roundOf(tournament),
+    n: comeOutOf(tournament),
+    each: tournament.come_outs,
+    stake: chips(stakeOf(tournament)),
+  });
 }
 
 /** The state of the contest. Nobody has a place while all are level at zero. @param {Game} game @param {boolean} isTv */
 function raceOf({ night: { record }, table, node }, isTv) {
   const staking = table?.bets.map(({ player }) => player);
   const all = record ? ranking(record.standings, 'tonight', record, staking) : [];
-  const rows = (all.some(({ place, net }) => place && net) ? all : all.filter(({ isLate }) => isLate)).map((row) => ({
+  const rows = (
+    all.some(({ place, net, missed }) => place && (net || missed)) ? all : all.filter(({ isLate }) => isLate)
+  ).map((row) => ({
     ...row,
     ...node.company.person(row.player.peer),
   }));
@@ -59,16 +89,20 @@ function raceOf({ night: { record }, table, node }, isTv) {
 /** Returns the text before a name, the name, and the text after it. @param {ReturnType<typeof raceOf>} race */
 function describe({ placed, own }) {
   const [first, second] = placed;
-  if (own?.isLate) return [text.late];
+  if (own?.isLate) return [own.score === null ? text.late : text.noPlace];
   if (!first) return [text.level];
   const leaders = placed.filter(({ place }) => place === 1).length;
   if (own?.place && own.place > 1) {
     const place = `${own.place}${text.ordinals[ordinals.select(own.place)] ?? 'th'}`;
-    const behind = say(text.behind, { place, n: chips(first.net - own.net) });
+    const behind = say(text.behind, { place, n: chips(first.result - own.result) });
     return leaders > 1 ? [behind] : [`${behind} `, first.name];
   }
   if (leaders > 1) return [say(own?.place ? text.youTie : text.tie, { n: leaders })];
-  const n = second ? chips(first.net - second.net) : signed(first.net);
+  const n = second
+    ? chips(first.result - second.result)
+    : first.score === null
+      ? signed(first.net)
+      : chips(first.score);
   if (own?.place) return [say(second ? text.ahead : text.youAlone, { n })];
   return ['', first.name, say(second ? text.leads : text.alone, { n })];
 }

@@ -308,8 +308,9 @@ export class Nights {
   async #describe(record) {
     const { node } = this.#game;
     const { is_open: isOpen, started_ms: started, tonight, overall } = record.night;
+    const season = overall.players.filter(({ key, net }) => !isOpen || net || record.bettors.overall.includes(key));
     // Tonight's players come first, because only the first twelve get distinct colours.
-    const keys = [...new Set([...tonight.players, ...(isOpen ? [] : overall.players)].map(({ key }) => key))];
+    const keys = [...new Set([...tonight.players, ...season].map(({ key }) => key))];
     // A name follows its buy-in, and the host may stop at any time.
     const labels = keys.map((key) => `${key} ${node.company.person(key).name}`).sort();
     const state = JSON.stringify([started, isOpen ? labels : overall]);

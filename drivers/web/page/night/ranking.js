@@ -5,12 +5,14 @@
  * @module
  */
 
+import { hasPlace, scoreOf } from './tournament.js';
+
 /**
  * Lists the players by place, without a host who has neither bought in nor bet.
  *
  * Only players who have bet get a `place`, and in a night with a goal only if they did so by the last counted roll. The
  * host's account, which holds the bank's chips, never does. The others come last. `rank` orders all rows by their net
- * result, for the CSV file.
+ * result, for the CSV file. In a tournament, the score decides both.
  *
  * @param {import('../../types.js').GameView} view
  * @param {'tonight' | 'overall'} period
@@ -24,17 +26,31 @@ export function ranking(view, period, record, staking = []) {
   const bettors = [...(record?.bettors[period] ?? []), ...staking];
   const hasBet = (/** @type {import('../../api.js').RankView} */ row) =>
     row.net !== 0 || row.on_table > 0 || bettors.includes(row.player.peer);
-  const rows = view[period].players.filter((row) => row.player.peer !== host || row.bought_in > 0 || hasBet(row));
-  const playing = rows.filter((row) => row.player.peer !== host && hasBet(row));
-  const placed = playing.filter((row) => tonight?.isContender(row.player.peer) ?? true);
+  const tournament = tonight?.contest.tournament;
+  const isScored = Boolean(tournament && Object.keys(tournament.scores).length);
+  const rows = view[period].players
+    .filter((row) => row.player.peer !== host || row.bought_in > 0 || hasBet(row))
+    .map((row) => {
+      const key = row.player.peer;
+      const own = tournament && scoreOf(tournament, key);
+      const hasPlayed = key !== host && (isScored ? Boolean(own) : hasBet(row));
+      return {
+        ...row,
+        hasPlayed,
+        score: own?.score ?? null,
+        missed: own?.missed ?? null,
+        /** The figure that decides the place. */
+        result: own?.score ?? row.net,
+        isLate: hasPlayed && !(own ? hasPlace(tournament, own) : (tonight?.isContender(key) ?? true)),
+        received: tonight?.receivedBy(key) ?? 0,
+        brought: tonight?.contest.brought[key] ?? 0,
+      };
+    })
+    .sort((a, b) => Number(a.score === null) - Number(b.score === null) || (b.score ?? 0) - (a.score ?? 0));
+  const placed = rows.filter(({ hasPlayed, isLate }) => hasPlayed && !isLate);
   return [...placed, ...rows.filter((row) => !placed.includes(row))].map((row) => {
-    const among = (/** @type {typeof rows} */ all) => all.findIndex(({ net }) => net === row.net) + 1;
-    return {
-      ...row,
-      rank: among(rows),
-      place: placed.includes(row) ? among(placed) : null,
-      isLate: playing.includes(row) && !placed.includes(row),
-      received: tonight?.receivedBy(row.player.peer) ?? 0,
-    };
+    const among = (/** @type {typeof rows} */ all) =>
+      all.findIndex(({ score, result }) => score === row.score && result === row.result) + 1;
+    return { ...row, rank: among(rows), place: placed.includes(row) ? among(placed) : null };
   });
 }

@@ -2,7 +2,7 @@
 /**
  * The night at the page's table: its proved record, and the terms that the host's program adds, such as the goal.
  *
- * The terms are requested when something suggests a change, never by a timer. The host's program announces changes in
+ * The terms are requested when something suggests a change, and never polled. The host's program announces changes in
  * the table's chat. Those notices also stand in for the terms on a page that cannot request them, such as an older
  * browser at a gateway.
  *
@@ -25,6 +25,8 @@ const RETRIES_MS = [300, 700, 1000, 2000, 4000];
 const STOPPING_MS = 3000;
 /** The time within which the host announces a roll's scores. */
 const NOTICE_MS = 3500;
+/** The wait for a roll after which somebody may be offline. */
+const SLOW_ROLL_MS = 8000;
 
 /** Fires `change` when it has changed the record. */
 export class NightState extends EventTarget {
@@ -176,6 +178,11 @@ export class NightState extends EventTarget {
     }
   }
 
+  /** Asks who is offline if the roll for which the player is ready does not come. @param {number} round */
+  expectRoll(round) {
+    setTimeout(() => this.#game.seat?.round === round && this.terms?.offline && void this.refresh(), SLOW_ROLL_MS);
+  }
+
   #awaitNotice() {
     clearTimeout(this.#scoring);
     this.#scoring = window.setTimeout(() => {
@@ -185,10 +192,16 @@ export class NightState extends EventTarget {
   }
 
   #review() {
-    const { id, node, seat } = this.#game;
+    const { id, node, seat, scene } = this.#game;
     const night = this.#record?.night;
     const isFollowed = night && node.condition.online && (id === night.table || (id === null && !night.is_open));
-    const occasion = isFollowed ? [night.started_ms, night.is_open, Boolean(seat?.hosting?.paused)].join() : '';
+    // A night without a lobby does not announce who is back.
+    const offline = this.terms?.offline?.length
+      ? [seat?.round, scene?.players.filter(({ key }) => this.isOffline(key))]
+      : [];
+    const occasion = isFollowed
+      ? JSON.stringify([night.started_ms, night.is_open, Boolean(seat?.hosting?.paused), offline])
+      : '';
     if (occasion !== this.#occasion) {
       this.#occasion = occasion;
       if (occasion) void this.refresh();

@@ -18,7 +18,10 @@ import { ranking } from './ranking.js';
  * @property {number} colour
  * @property {number} rank
  * @property {number | null} place See `ranking`.
- * @property {boolean} isLate Whether their first bet came after the last counted roll.
+ * @property {boolean} isLate Whether their first bet came after the last counted roll, or they skipped most of a tournament.
+ * @property {number | null} score
+ * @property {number | null} missed
+ * @property {number} brought
  * @property {number} received
  * @property {number} net
  * @property {number} boughtIn
@@ -39,13 +42,16 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
   /** @param {'tonight' | 'overall'} period @returns {Row[]} */
   const rowsOf = (period) =>
     ranking(record.standings, period, record).map(
-      ({ player: { peer: key }, rank, place, isLate, received, net, bought_in: boughtIn }) => ({
+      ({ player: { peer: key }, rank, place, isLate, score, missed, brought, received, net, bought_in: boughtIn }) => ({
         key,
         name: nameOf(key),
         colour: members.get(key)?.colour ?? 0,
         rank,
         place,
         isLate,
+        score,
+        missed,
+        brought,
         received,
         net,
         boughtIn,
@@ -55,6 +61,7 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
       }),
     );
   const rows = rowsOf('tonight');
+  const isScored = rows.some(({ score }) => score !== null);
   // A night that is still open is shown only while its host has stopped.
   /** @type {'final' | 'missed' | 'stopped'} */
   const kind = night.is_open ? 'stopped' : isMissed ? 'missed' : 'final';
@@ -79,7 +86,8 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
     name: record.name || name,
     subject: say(words.subject, { n: night.night, date }),
     kind,
-    ...(night.is_open ? interimOf(rows) : verdictOf(rows)),
+    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows) : verdictOf(rows)),
+    isScored,
     rows,
     // The first night's table is the season's too.
     season: night.night > 1 ? rowsOf('overall').filter(({ place }) => place !== null) : [],
@@ -95,10 +103,26 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
 /** Says that the host has stopped, and who leads. @param {Row[]} rows */
 function interimOf(rows) {
   const { stopped } = words;
-  const leaders = rows.some(({ place, net }) => place && net) ? rows.filter(({ place }) => place === 1) : [];
-  const values = { who: listNames(leaders, 'conjunction', 3), net: signed(leaders[0]?.net ?? 0) };
+  const leaders = rows.some(({ place, net, missed }) => place && (net || missed))
+    ? rows.filter(({ place }) => place === 1)
+    : [];
+  const { score = null, net = 0 } = leaders[0] ?? {};
+  const values = { who: listNames(leaders, 'conjunction', 3), net: score === null ? signed(net) : chips(score) };
   const detail = leaders.length ? say(leaders.length > 1 ? stopped.tie : stopped.leads, values) : '';
   return { winners: /** @type {Row[]} */ ([]), title: stopped.title, detail };
+}
+
+/** Names a tournament's winners. @param {Row[]} rows */
+function championsOf(rows) {
+  const { verdict } = words;
+  const winners = rows.filter(({ place }) => place === 1);
+  if (!winners.length) return { winners, title: verdict.noWinner, detail: '' };
+  const [best, second] = [winners[0]?.score ?? 0, rows.find(({ place }) => place === 2)];
+  return {
+    winners,
+    title: say(winners.length > 1 ? verdict.tie : verdict.champion, { who: listNames(winners, 'conjunction', 3) }),
+    detail: say(second ? verdict.margin : verdict.score, { n: chips(best), gap: chips(best - (second?.score ?? 0)) }),
+  };
 }
 
 /** Names the winners. There are none if nobody has won or lost anything, or the only player has lost. @param {Row[]} all */

@@ -20,24 +20,18 @@ const text = social.standings;
 const LONG = 1_000_000;
 
 /** @param {Summary} summary */
-export function standingsOf({ kind, rows, others, bank, winners }) {
+export function standingsOf({ kind, rows, others, bank, winners, isScored }) {
   if (!rows.length) return [];
   // Balances are fetched only at a closed table.
   const hasChips = kind === 'final' || rows.some((row) => row.chips !== null);
-  const heads = [words.boughtIn, ...(hasChips ? [text.chips] : [])];
+  const heads = [rows.some(({ brought }) => brought) ? words.putIn : words.boughtIn, ...(hasChips ? [text.chips] : [])];
   const rest = (/** @type {string} */ id, /** @type {string} */ name, /** @type {number} */ net) =>
     h('tr', { id, 'data-net': net }, h('td'), h('th', { scope: 'row', colspan: 1 + heads.length }, name), netCell(net));
   const players = rows.map((row) =>
     playerRow(
       row,
       { 'data-chips': row.chips, 'data-bought-in': row.boughtIn, 'data-winner': winners.includes(row) },
-      h('td', { class: row.boughtIn >= LONG ? 'bought long' : 'bought' }, chips(row.boughtIn)),
-      hasChips &&
-        h(
-          'td',
-          { class: (row.chips ?? 0) >= LONG && 'long' },
-          h('span', { class: 'held' }, row.chips === null ? '–' : chips(row.chips)),
-        ),
+      ...(isScored ? scoreCells(row) : chipCells(row, hasChips)),
     ),
   );
   return [
@@ -45,14 +39,15 @@ export function standingsOf({ kind, rows, others, bank, winners }) {
       'table',
       {},
       h('caption', { class: 'heard' }, kind === 'stopped' ? words.stopped.standings : words.standings),
-      headOf(heads),
+      headOf(isScored ? [text.missed, text.net, text.score] : [...heads, text.net]),
       h('tbody', {}, ...players),
-      h(
-        'tfoot',
-        {},
-        others !== 0 && rest('closing-others', text.others, others),
-        rest('closing-bank', text.bank, bank),
-      ),
+      !isScored &&
+        h(
+          'tfoot',
+          {},
+          others !== 0 && rest('closing-others', text.others, others),
+          rest('closing-bank', text.bank, bank),
+        ),
     ),
     unlisted(rows),
   ];
@@ -66,21 +61,21 @@ export function seasonOf({ night, season }) {
       'table',
       {},
       h('caption', {}, say(words.season, { n: night })),
-      headOf([]),
-      h('tbody', {}, ...season.map((row) => playerRow(row, {}))),
+      headOf([text.net]),
+      h('tbody', {}, ...season.map((row) => playerRow(row, {}, netCell(row.net)))),
     ),
     unlisted(season),
   ];
 }
 
-/** @param {string[]} middle The columns between the player and the net result. */
-function headOf(middle) {
-  const heads = [h('span', { class: 'heard' }, text.rank), text.player, ...middle, text.net];
+/** @param {string[]} columns Those after the player. */
+function headOf(columns) {
+  const heads = [h('span', { class: 'heard' }, text.rank), text.player, ...columns];
   return h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head))));
 }
 
-/** @param {Row} row @param {Record<string, unknown>} attributes @param {import('../ui/dom.js').Child[]} middle */
-function playerRow(row, attributes, ...middle) {
+/** @param {Row} row @param {Record<string, unknown>} attributes @param {import('../ui/dom.js').Child[]} cells */
+function playerRow(row, attributes, ...cells) {
   const { key, name, place, net, isYou, isHost, isLate } = row;
   const note = noteOf(row, place === null && !isLate ? (isHost ? words.isBank : words.noBets) : '');
   return h(
@@ -90,6 +85,7 @@ function playerRow(row, attributes, ...middle) {
       'data-player': key,
       'data-place': place,
       'data-net': net,
+      'data-score': row.score,
       'data-host': isHost,
       ...attributes,
     },
@@ -109,10 +105,24 @@ function playerRow(row, attributes, ...middle) {
         ),
       ),
     ),
-    ...middle,
-    netCell(net),
+    ...cells,
   );
 }
+
+/** @param {Row} row @param {boolean} hasChips */
+const chipCells = ({ boughtIn, brought, chips: held, net }, hasChips) => [
+  h('td', { class: boughtIn + brought >= LONG ? 'bought long' : 'bought' }, chips(boughtIn + brought)),
+  hasChips &&
+    h('td', { class: (held ?? 0) >= LONG && 'long' }, h('span', { class: 'held' }, held === null ? '–' : chips(held))),
+  netCell(net),
+];
+
+/** @param {Row} row */
+const scoreCells = ({ missed, net, score }) => [
+  h('td', { class: 'bought' }, missed === null ? '–' : chips(missed)),
+  h('td', { class: 'bought' }, signed(net)),
+  h('td', { class: 'net' }, score === null ? '–' : chips(score)),
+];
 
 /** @param {number} net */
 const netCell = (net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));

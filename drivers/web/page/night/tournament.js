@@ -41,7 +41,10 @@ export const scoreOf = ({ scores }, key) =>
 export function scoreOrEntry(tournament, key, point) {
   const { chips, stakes, come_outs: each, played, scores } = tournament;
   const skipped = played + (point ? 1 : 0);
-  const missed = stakes.reduce((sum, stake, index) => sum + stake * Math.max(0, Math.min(skipped - index * each, each)), 0);
+  const missed = stakes.reduce(
+    (sum, stake, index) => sum + stake * Math.max(0, Math.min(skipped - index * each, each)),
+    0,
+  );
   const score = Math.min(chips - missed, ...Object.values(scores).map((other) => other.score));
   return scoreOf(tournament, key) ?? { score, missed, skipped };
 }

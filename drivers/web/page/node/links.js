@@ -34,8 +34,11 @@ import { STALL_MS } from './stall.js';
  * @property {import('./relay.js').Connection | null} connection
  * @property {number} since When it was dialled.
  * @property {boolean} isUp Whether the handshake is done.
+ * @property {boolean} [hasHeartbeat]
  */
 
+/** The host's driver takes this frame off the link, so the core knows nothing of it. */
+const HEARTBEAT = Uint8Array.of(0);
 const WANTED_LINKS = 2;
 const MAX_LINKS = 3;
 /** The limit on links and pending dials together. It is lower for hearsay, so that forged routes leave room. */
@@ -133,6 +136,20 @@ export class Links {
   send(number, frame) {
     this.#links.get(number)?.connection?.send(frame);
     return this.#links.has(number);
+  }
+
+  /** Sends the first heartbeat on each link to a tournament's host. Older nodes would close the link. @param {string} host */
+  startHeartbeat(host) {
+    for (const link of this.#links.values()) {
+      if (!link.isUp || link.route.peer !== host || link.hasHeartbeat) continue;
+      link.hasHeartbeat = true;
+      link.connection?.send(HEARTBEAT);
+    }
+  }
+
+  /** Sends another heartbeat on the links that have had one. */
+  repeatHeartbeat() {
+    for (const link of this.#links.values()) if (link.hasHeartbeat) link.connection?.send(HEARTBEAT);
   }
 
   /** Closes a link without reporting it. @param {number} number */

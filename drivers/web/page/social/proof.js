@@ -46,8 +46,10 @@ const trust = (...facts) =>
     h('p', {}, whoCouldKnow(...facts)),
   );
 
-/** @param {Verdict} verdict */
-function steps({ passed, failed, explanations }) {
+/** @param {Verdict} verdict @param {{name: string}[]} [validators] Their names replace their indexes. */
+function steps({ passed, failed, explanations }, validators = []) {
+  const named = (/** @type {string} */ found) =>
+    found.replace(/#(\d+)\b/g, (all, index) => validators[index]?.name ?? all);
   const step = (/** @type {boolean} */ holds, /** @type {string} */ name, /** @type {string} */ found) =>
     h(
       'li',
@@ -57,7 +59,7 @@ function steps({ passed, failed, explanations }) {
         { class: holds ? 'good' : 'bad' },
         `${text.steps[name.replace(' ', '_')] ?? name}: ${holds ? text.passed : text.failed}`,
       ),
-      h('small', { class: 'quiet' }, found),
+      h('small', { class: 'quiet' }, ['finality', 'shares'].includes(name) ? named(found) : found),
     );
   return h(
     'details',
@@ -218,7 +220,7 @@ export class Proof {
       h('ul', { class: 'proof-facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
       trust(validators, verdict.trust?.parties ?? 1, isDealt),
       shows.bets.length > 0 && this.#payouts(shows),
-      steps(verdict),
+      steps(verdict, validators),
     ];
   }
 

@@ -116,7 +116,9 @@ export class Rolls {
     const isPlayer =
       Boolean(this.#game.node.company.latest(table.id)?.seat.seated) ||
       book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
-    if (!absence.own.length && !absence.unplaced.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
+    const wasInPlay = absence.own.length || absence.unplaced.length || (isPlayer && absence.gone + absence.waiting > 0);
+    // In a tournament, a sheet would cover the stake.
+    if (!wasInPlay || this.#game.night.tournament) {
       this.#game.tell(absence.summary);
       return;
     }

@@ -8,6 +8,7 @@
 
 import { ranking } from '../night/ranking.js';
 import { describeTerms } from '../night/terms.js';
+import { scoreOrEntry } from '../night/tournament.js';
 import { chips, say, signed } from '../text/format.js';
 import { noteOf, trouble, words } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
@@ -138,14 +139,17 @@ export class Standings {
     tell(this.#terms, this.#period === 'tonight' ? describeTerms(night.terms).join(' ') : '');
     this.#terms.hidden = !this.#terms.textContent;
     const record = view && night.recordOf(view.table);
-    const shown = [view === null, view, people, record?.bettors, record?.contest];
+    const shown = [view === null, view, people, record?.bettors, record?.contest, night.terms?.offline];
     redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
     if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
   }
 
   /** @param {GameView} view @param {Period} period @param {boolean} isBoard */
   #table(view, period, isBoard) {
-    const players = ranking(view, period, this.#game.night.recordOf(view.table));
+    const { night } = this.#game;
+    const record = night.recordOf(view.table);
+    const players = ranking(view, period, record);
+    const tournament = period === 'tonight' ? record?.contest.tournament : null;
     const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
     const listed = isBoard ? players.slice(0, BOARD_ROWS) : players;
@@ -155,7 +159,29 @@ export class Standings {
       // The host's account holds the network's supply, which is not for a shared screen.
       const isPrivate = isBoard && row.player.peer === view.host.peer;
       const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
-      const note = noteOf(row, !isBoard && row.bought_in > 0 ? say(text.boughtIn, { n: chips(row.bought_in) }) : '');
+      const putIn = isBoard || tournament ? 0 : row.bought_in + row.brought;
+      const notes = [
+        putIn && say(row.brought ? text.putIn : text.boughtIn, { n: chips(putIn) }),
+        !isBoard && night.isOffline(person.key) && text.offline,
+      ];
+      const note = noteOf(row, notes.filter(Boolean).join(', '));
+      const figures = tournament
+        ? [
+            h('td', { class: 'held' }, row.missed && !isBoard ? chips(row.missed) : ''),
+            h(
+              'td',
+              { class: 'net' },
+              person.key === view.host.peer ? '–' : chips(scoreOrEntry(tournament, person.key).score),
+            ),
+          ]
+        : [
+            h(
+              'td',
+              { class: row.chips >= LONG ? 'held long' : 'held' },
+              isPrivate || Number.isNaN(row.chips) ? '' : held,
+            ),
+            netCell(row.net),
+          ];
       return h(
         'tr',
         { class: isOwn && 'own' },
@@ -175,13 +201,16 @@ export class Standings {
             ),
           ),
         ),
-        h('td', { class: row.chips >= LONG ? 'held long' : 'held' }, isPrivate || Number.isNaN(row.chips) ? '' : held),
-        netCell(row.net),
+        ...figures,
       );
     });
     const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
       h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));
-    const heads = [h('span', { class: 'heard' }, text.rank), text.player, text.chips, text.net];
+    const heads = [
+      h('span', { class: 'heard' }, text.rank),
+      text.player,
+      ...(tournament ? [text.missed, text.score] : [text.chips, text.net]),
+    ];
     return [
       h(
         'table',
@@ -198,6 +227,7 @@ export class Standings {
         ),
         h('tbody', {}, ...rows),
         !isBoard &&
+          !tournament &&
           h(
             'tfoot',
             {},

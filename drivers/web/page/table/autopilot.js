@@ -1,7 +1,8 @@
 // @ts-check
 /**
  * Acts for the player so that nobody waits in vain: it passes dice that they cannot afford to roll, and
- * sends Ready if they have nothing to bet or have chosen to stay ready. It never bets or rolls.
+ * sends Ready if they have nothing to bet or have chosen to stay ready. In a tournament it always sends Ready, and rolls
+ * for a shooter who does nothing. It never bets.
  *
  * The chain counts these operations as presence. So none is sent for a player who is away, and an
  * unattended page gives up its seat when the chain would have taken it.
@@ -10,14 +11,17 @@
  */
 
 import { words } from '../text/table.js';
+import { entryOf, lineOf } from '../tournament/entry.js';
 
 /** @typedef {import('./game.js').Game} Game */
-/** @typedef {{type: 'ready' | 'pass_dice', key: string, waitMs: number}} Step A step is taken once per `key`. */
+/** @typedef {{type: 'ready' | 'roll' | 'pass_dice', key: string, waitMs: number}} Step A step is taken once per `key`. */
 
 /** The time to see the roll, for a player who has no decision to make. */
 const PROMPT_MS = 1500;
 /** The time to start betting. It is longer on a come-out, when most players have nothing up. */
 const [BETTING_MS, COME_OUT_MS] = [5000, 10_000];
+/** A tournament's times: until Ready, the same for a player who is betting, and until the shooter's roll. */
+const [READY_MS, QUIET_MS, SHOOTER_MS] = [4000, 8000, 12_000];
 /** The chain's default time until an absent player loses the seat. */
 const UNATTENDED_MS = 30 * 60_000;
 
@@ -40,11 +44,19 @@ export class Autopilot {
   /** The key of the latest step of each type. @type {Partial<Record<Step['type'], string>>} */
   #taken = {};
   #touchedAt = Date.now();
+  /** The latest round in which the player has touched the felt or its tools. */
+  #bettingRound = 0;
+  /** The first round since the latest touch in which the page has offered a stake. */
+  #offeredRound = Infinity;
 
   /** @param {Game} game */
   constructor(game) {
     this.#game = game;
     game.addEventListener('change', () => this.#plan());
+    document.addEventListener('visibilitychange', () => {
+      this.#offeredRound = Infinity;
+      this.#plan();
+    });
     for (const name of ['pointerdown', 'keydown', 'click']) {
       addEventListener(
         name,
@@ -52,6 +64,9 @@ export class Autopilot {
           this.#touchedAt = Date.now();
           // A player who is betting gets the full time again.
           const isBetting = target instanceof Element && target.closest('#play, #details, #all-in');
+          this.#offeredRound = Infinity;
+          if (isBetting && !target.closest('#ways, #go')) this.#bettingRound = game.seat?.round ?? 0;
+          this.#plan();
           if (isBetting && this.#step && (game.seat?.on_table || !game.isBroke)) this.#schedule(this.#step);
         },
         { capture: true },
@@ -59,9 +74,11 @@ export class Autopilot {
     }
   }
 
-  /** The seconds until Ready is sent, or 0. */
+  /** The seconds until Ready or Roll is sent, or 0. */
   get seconds() {
-    return this.#step?.type === 'ready' ? Math.max(0, Math.ceil((this.#dueAt - performance.now()) / 1000)) : 0;
+    return this.#step && this.#step.type !== 'pass_dice'
+      ? Math.max(0, Math.ceil((this.#dueAt - performance.now()) / 1000))
+      : 0;
   }
 
   /** @param {boolean} isStaying */
@@ -74,6 +91,9 @@ export class Autopilot {
   #plan() {
     const { seat } = this.#game;
     if (!seat?.seated || seat.away) this.isStaying = false;
+    // Both can undo a step of this round.
+    if (!seat?.seated || seat.hosting?.paused) [this.#taken, this.#offeredRound] = [{}, Infinity];
+    else if (entryOf(this.#game)?.due) this.#offeredRound = Math.min(this.#offeredRound, seat.round);
     const next = this.#next();
     const step = next && next.key !== this.#taken[next.type] ? next : null;
     if (JSON.stringify(step) !== JSON.stringify(this.#step)) this.#schedule(step);
@@ -87,6 +107,7 @@ export class Autopilot {
     // An operation that is on its way may change what the player can afford.
     if (!seat.seated || seat.away || seat.hosting?.paused || game.doing.size) return null;
     const key = `${seat.table} ${seat.round}`;
+    if (game.night.tournament) return this.#nextInTournament(game.scene, key);
     if (lacksLineBet(game)) {
       // Passing changes nothing in this key, so the dice come to rest if everybody is broke.
       const state = [key, table.bets.length, ...game.others.map((other) => other.key)].join(' ');
@@ -95,6 +116,22 @@ export class Autopilot {
     if (!players.some(({ isYou, awaited }) => isYou && awaited) || !(this.isStaying || game.isBroke)) return null;
     if (game.isBroke) return { type: 'ready', key, waitMs: seat.on_table ? BETTING_MS : PROMPT_MS };
     return { type: 'ready', key, waitMs: seat.point ? BETTING_MS : COME_OUT_MS };
+  }
+
+  /** @param {import('../../types.js').Scene} scene @param {string} key @returns {Step | null} */
+  #nextInTournament({ seat, players }, key) {
+    const game = this.#game;
+    const entry = entryOf(game);
+    if (!entry || document.hidden || !(seat.point || game.night.isScored)) return null;
+    const hasSkipped = entry.due > 0 && this.#offeredRound < seat.round;
+    if (game.isShooter) {
+      if (!seat.cannot_roll) return { type: 'roll', key, waitMs: entry.left ? SHOOTER_MS : PROMPT_MS };
+      const isWanted = game.others.some(({ bets }) => lineOf(bets));
+      return isWanted ? { type: 'pass_dice', key, waitMs: hasSkipped ? READY_MS : SHOOTER_MS } : null;
+    }
+    if (!players.some(({ isYou, awaited }) => isYou && awaited) || (entry.due && !hasSkipped)) return null;
+    const isDeciding = this.#bettingRound === seat.round || (entry.left === 1 && !seat.point && !hasSkipped);
+    return { type: 'ready', key, waitMs: isDeciding ? QUIET_MS : READY_MS };
   }
 
   /** @param {Step | null} step */
@@ -113,8 +150,9 @@ export class Autopilot {
     const { table, round } = game.seat;
     this.#taken[type] = key;
     const isUnattended = Date.now() - this.#touchedAt > UNATTENDED_MS;
+    const passed = game.night.tournament ? words.did.passed : words.did.passedBroke;
     // The player did not ask for this, so a refusal is not shown. The main button remains.
     if (isUnattended) void game.act({ type: 'stand', table }, words.did.unseated, () => '');
-    else void game.act({ type, table, round }, type === 'pass_dice' ? words.did.passedBroke : '', () => '');
+    else void game.act({ type, table, round }, type === 'pass_dice' ? passed : '', () => '');
   }
 }

@@ -10,6 +10,7 @@
 import { listOf, placeOf } from '../felt/bets.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
+import { entryOf } from '../tournament/entry.js';
 import { h, mark, put, tell } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { CHIPS, chip } from '../ui/pieces.js';
@@ -34,6 +35,8 @@ const ACTIONS = {
   rollEarly: 'roll',
   pass: 'pass',
   ready: 'ready',
+  readySoon: 'ready',
+  rollSoon: 'roll',
   clear: 'clear',
   isReady: 'stay',
   staying: 'unstay',
@@ -134,8 +137,9 @@ export class Controls extends EventTarget {
     this.action = ACTIONS[state] ?? '';
     tell(this.#label, label);
     tell(this.#note, say(note, values));
-    mark(this.#go, { 'data-action': this.action || null });
-    const meaning = `${this.action} ${game.seat?.round}`;
+    const isOptional = this.action === 'ready' && (game.night.tournament !== null || !game.seat?.on_table);
+    mark(this.#go, { 'data-action': this.action || null, 'data-optional': isOptional });
+    const meaning = `${this.action} ${game.seat?.round} ${Boolean(entryOf(game)?.due)}`;
     if (meaning === this.#meaning) return;
     this.#meaning = meaning;
     // "Take all down" appears only because the player has just asked for it, on another button.

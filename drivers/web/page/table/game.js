@@ -307,18 +307,23 @@ export class Game extends EventTarget {
       isRemoved && !before.hosting?.removed.includes(player),
       before.shooter === player,
     ];
-    if (isNewlyRemoved && wasShooter) this.#awaitReadmission();
+    // A tournament frees the seat of anybody who is offline in that way, and the page takes it again.
+    const isTournament = this.night.tournament !== null;
+    if (isNewlyRemoved && (wasShooter || isTournament)) this.#awaitReadmission();
     if (!hosting || this.doing.has('stand') || this.doing.has('take_down')) return;
     const isAbsent = before.away && !now.seated && !hosting.closing && !isRemoved;
     const isSkipped = wasShooter && before.seated && !now.seated && !hosting.closing && !isAbsent;
     const returned = undecided(before, now).filter(
-      (up) => isAbsent || isSkipped || isRemoved || hosting.closing || !up.working,
+      (up) => isAbsent || isSkipped || isRemoved || (isTournament && !now.seated) || hosting.closing || !up.working,
     );
-    const sentences = [
+    const seating = [
       now.away && !before.away && words.status.away,
       isAbsent && words.did.unseated,
       isSkipped && words.did.skipped,
       isNewlyRemoved && !wasShooter && words.status.removed,
+    ];
+    const sentences = [
+      ...(isTournament ? [] : seating),
       hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && words.did.muted,
       returned.length && say(words.did.returned, { bets: listOf(returned) }),
     ].filter(Boolean);
@@ -391,10 +396,11 @@ export class Game extends EventTarget {
 
   /** Sends Ready or Roll. One that comes too late has cost the player nothing, and is dropped silently. @param {'ready' | 'roll'} type */
   async proceed(type) {
-    if (this.seat && !this.doing.has(type))
-      await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) =>
-        isLate(cause) ? '' : null,
-      );
+    if (!this.seat || this.doing.has(type)) return;
+    this.night.expectRoll(this.seat.round);
+    await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) =>
+      isLate(cause) ? '' : null,
+    );
   }
 
   /** Shows the chain that a seated player is present. It counts only operations at the table, so not a re-buy. */
@@ -412,11 +418,16 @@ export class Game extends EventTarget {
       await this.act({ type: 'pass_dice', table: this.seat.table, round: this.seat.round }, words.did.passed);
   }
 
-  /** Takes a seat, or returns from being away. Concurrent calls share one operation. @returns {Promise<boolean>} */
-  async sit() {
+  /**
+   * Takes a seat, or returns from being away. Concurrent calls share one operation.
+   *
+   * @param {Parameters<Game['act']>[2]} [failed]
+   * @returns {Promise<boolean>}
+   */
+  async sit(failed) {
     const { seat } = this;
     if (!seat || (seat.seated && !seat.away)) return Boolean(seat);
-    this.#sitting ??= this.act({ type: 'sit', table: seat.table }).then((played) => {
+    this.#sitting ??= this.act({ type: 'sit', table: seat.table }, '', failed).then((played) => {
       this.#sitting = null;
       return played !== null;
     });

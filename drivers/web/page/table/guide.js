@@ -33,6 +33,10 @@ export class Guide {
     wagers.addEventListener('placed', () => this.#lastRound !== null && this.stop());
   }
 
+  get isOn() {
+    return this.#isOn;
+  }
+
   start() {
     [this.#isOn, this.#lastRound, this.#startRound] = [true, null, this.wagers.game.scene?.roll?.round ?? 0];
     this.#endRound = null;
@@ -44,17 +48,23 @@ export class Guide {
     remember('guided', true);
   }
 
-  /** Advances to the scene, and returns the current step. @returns {Step | null} */
-  step() {
+  /** Advances to the scene, and returns the current step. @param {import('./status.js').Status} status @returns {Step | null} */
+  step(status) {
     const { wagers } = this;
-    const { scene, rules } = wagers.game;
-    if (!this.#isOn || !scene) return null;
+    const { scene, rules, night } = wagers.game;
+    // In a tournament, the three ways and the status teach the game.
+    if (!this.#isOn || !scene || night.tournament) return null;
     const { seat, roll, players } = scene;
     const isFresh = roll && roll.round === seat.round - 1 && roll.round > this.#startRound;
     const decided = isFresh && roll.own.bets.some(({ bet }) => bet === 'pass') ? roll.own.call : null;
     const you = players.find(({ isYou }) => isYou);
     const [button = ''] = words.go[you?.shooter ? 'roll' : 'ready'];
-    const values = { point: seat.point ?? '', total: roll ? roll.dice[0] + roll.dice[1] : '', button };
+    const values = {
+      point: seat.point ?? '',
+      total: roll ? roll.dice[0] + roll.dice[1] : '',
+      button,
+      waiting: status.sentence,
+    };
     const step = (/** @type {string} */ sentence, /** @type {string} */ bet = '') => ({
       sentence: say(sentence, values),
       bet,
@@ -95,8 +105,10 @@ export class Guide {
     }
     const isWaiting = you?.ready && !you.shooter;
     if (!seat.point) return step(isWaiting ? guide.waiting : rules.crapless ? guide.comeOutCrapless : guide.comeOut);
+    if (isWaiting)
+      return step(status.button === 'isReady' && roll?.own.call === 'point_set' ? guide.stay : guide.pointWaiting);
     if (wagers.stake('odds:pass')) return step(guide.hasOdds);
     if (isFresh && roll.own.call === 'point_stays' && wagers.fit('odds:pass', 1)) return step(guide.odds, 'odds:pass');
-    return step(isWaiting ? guide.pointWaiting : guide.point);
+    return step(guide.point);
   }
 }

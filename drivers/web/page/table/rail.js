@@ -14,7 +14,7 @@ import { icon } from '../ui/icons.js';
 import { die, short } from '../ui/pieces.js';
 
 /** @typedef {import('../../types.js').ScenePlayer} ScenePlayer */
-/** @typedef {import('../../types.js').Person & {state: ReturnType<typeof stateOf> | 'arrived'}} Shown */
+/** @typedef {import('../../types.js').Person & {state: ReturnType<typeof stateOf> | 'arrived' | 'offline'}} Shown */
 
 export class Rail {
   #capacity = 6;
@@ -56,12 +56,17 @@ export class Rail {
       ...(game.scene?.players ?? []).map((player) => ({ ...player, state: stateOf(player, game.night.isInLobby) })),
       ...this.members.arrivals.map((person) => ({ ...person, state: /** @type {const} */ ('arrived') })),
     ];
+    // A tournament frees their seats, but they are still in it.
+    for (const person of game.night.ranked)
+      if (game.night.isOffline(person.key) && !players.some(({ key }) => key === person.key))
+        players.push({ ...person, state: 'offline' });
+    for (const player of players) if (game.night.isOffline(player.key)) player.state = 'offline';
     const isOwn = (/** @type {Shown} */ player) => player.isYou && !isTv;
     const rank = (/** @type {Shown} */ player) => {
       if (isOwn(player)) return 0;
       if (player.key === game.table?.shooter) return 1;
       if (isBot(player)) return 5;
-      return player.state === 'arrived' ? 4 : player.state === 'away' ? 3 : 2;
+      return player.state === 'arrived' ? 4 : ['away', 'offline'].includes(player.state) ? 3 : 2;
     };
     const room = players.length > this.#capacity ? this.#capacity - 1 : players.length;
     const kept = [...players].sort((a, b) => rank(a) - rank(b)).slice(0, room);
@@ -99,8 +104,8 @@ export class Rail {
 function stateOf({ seated, away, shooter, ready }, isInLobby) {
   if (!seated) return 'left';
   if (away) return 'away';
-  if (shooter) return 'shooter';
   if (isInLobby) return 'here';
+  if (shooter) return 'shooter';
   return ready ? 'ready' : 'betting';
 }
 
@@ -123,6 +128,7 @@ class Seat {
     if (state === 'shooter') face.append(die(3, 'red'));
     if (state === 'ready') face.append(icon('tick'));
     if (state === 'away') face.append(icon('pause'));
+    if (state === 'offline') face.append(icon('power'));
     mark(this.element, { 'data-state': state, title: name });
     mark(this.button, { hidden: isTv, 'aria-label': say(words.rail.open, { name: label }) });
     while (this.button.previousSibling) this.button.previousSibling.remove();

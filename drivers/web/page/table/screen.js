@@ -15,6 +15,9 @@ import { showGoal } from '../night/goal.js';
 import { NightLobby, startNight } from '../night/start.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
+import { words as tournamentWords } from '../text/tournament.js';
+import { entryOf } from '../tournament/entry.js';
+import { Ways } from '../tournament/ways.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { later } from '../ui/later.js';
 import { DOUBLE_TAP_MS, ignoreDoubleTaps } from '../ui/taps.js';
@@ -47,7 +50,7 @@ import { Wagers } from './wagers.js';
 /** The interval of the timer's display. It causes no requests. */
 const TICK_MS = 250;
 /** The states of the main button in which the table waits for this player as its shooter. */
-const TURN = ['roll', 'rollEarly', 'needsLine', 'needsBet'];
+const TURN = ['roll', 'rollEarly', 'rollSoon', 'needsLine', 'needsBet'];
 
 /** Draws the parts of the table that need no data. @returns {TableParts} */
 export function emptyTable() {
@@ -98,6 +101,7 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
+    this.ways = new Ways(this.wagers);
     this.lobby = new NightLobby(game, surroundings.members);
     this.rail = new Rail(byId('rail'), {
       members: surroundings.members,
@@ -130,7 +134,7 @@ export class Screen {
     });
     // `put`, unlike `tell`, announces the same roll twice in a row.
     on(game, 'roll', (/** @type {import('../../types.js').RollResult} */ roll) =>
-      put(byId('call'), spoken(roll, game.balance ?? 0)),
+      put(byId('call'), spoken(roll, entryOf(game) ? null : (game.balance ?? 0))),
     );
     on(dice, 'thrown', () => {
       surroundings.sound.play('dice');
@@ -197,8 +201,10 @@ export class Screen {
     });
   }
 
-  /** Starts the guide again. */
+  /** Starts the guide again. A tournament has none, so there it opens the rules. */
   teach() {
+    const { night, rules } = this.game;
+    if (night.tournament) return void later(() => import('./rules.js')).then(({ openRules }) => openRules(rules));
     this.guide.start();
     this.#isMoreOpen = false;
     this.#setMode('bet');
@@ -309,11 +315,12 @@ export class Screen {
 
     const status = statusOf(game, this.surroundings.rebuy, this.autopilot);
     const hint = { bet: '', down: words.controls.downHint, explain: words.controls.explainHint }[this.#mode];
-    const step = isTv || hint || status.isUrgent ? null : this.guide.step();
+    const step = isTv || hint || status.isUrgent ? null : this.guide.step(status);
     const latest = game.scene?.roll;
     const roll = latest && latest.round === dice.shown?.round && !game.isRolling ? latest : null;
     const hinted = this.#mode === 'down' ? wagers.removable.map(({ bet }) => bet) : [step?.bet ?? ''];
-    const view = { game, wagers, isTv, hinted, roll: roll?.round === this.#dimmedRound ? null : roll };
+    const isSimple = this.guide.isOn && !isTv && !hint && !game.seat?.point;
+    const view = { game, wagers, isTv, isSimple, hinted, roll: roll?.round === this.#dimmedRound ? null : roll };
     const isMoreOpen = this.#isMoreOpen && !isTv;
     mark(this.felt.element, { hidden: isMoreOpen, inert: isTv });
     mark(this.#more.element, { hidden: !isMoreOpen });
@@ -332,6 +339,7 @@ export class Screen {
     showGoal(game, isTv);
     showHold(game);
     this.lobby.show(isTv);
+    this.ways.show(!isTv && this.#mode === 'bet');
     mark(byId('play'), {
       'data-round': game.seat?.round ?? null,
       'data-rolling': game.isRolling,
@@ -352,14 +360,18 @@ export class Screen {
   }
 
   #showPurse() {
-    const { balance, seat } = this.game;
+    const { seat } = this.game;
+    const entry = entryOf(this.game);
+    const [balance, unit] = entry
+      ? [entry.score, tournamentWords.header.score]
+      : [this.game.balance, words.header.chips];
     const inPlay = seat?.on_table ?? 0;
-    redraw(byId('purse'), [balance, inPlay], () =>
+    redraw(byId('purse'), [balance, unit, inPlay], () =>
       balance === null
         ? []
         : [
             h('b', { class: balance >= 100_000 ? 'long' : balance >= 1000 && 'medium' }, chips(balance)),
-            h('span', {}, words.header.chips),
+            h('span', {}, unit),
             h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
           ],
     );

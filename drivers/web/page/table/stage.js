@@ -62,15 +62,15 @@ function needOf({ bets }, isTv) {
   return isFor === isAgainst ? stage.shooterNeeds : isFor ? stage.needs : stage.needsSeven;
 }
 
-/** The announcement of a roll for screen readers. @param {RollResult} roll @param {number} balance */
+/** The announcement of a roll for screen readers. @param {RollResult} roll @param {number | null} balance */
 export function spoken(roll, balance) {
   const [a, b] = roll.dice;
   const result = resultOf(roll);
-  return say(stage.spoken, {
+  return say(stage.spoken + (balance === null ? '' : stage.balance), {
     dice: say(stage.dice, { a, b, total: a + b }),
     call: callOf(roll),
     result: result && `${result}.`,
-    balance: chips(balance),
+    balance: chips(balance ?? 0),
   });
 }
 
@@ -103,7 +103,7 @@ export function showStage(game, dice, isTv) {
 
   showHistory(game, seat ? point : '');
   const hasPlayed = night.record?.bettors.tonight.includes(seat?.player ?? '');
-  showPreview(byId('preview'), scene, hasPlayed ? '' : termsForArrival(night.terms));
+  showPreview(byId('preview'), scene, hasPlayed || night.tournament ? '' : termsForArrival(night.terms));
 }
 
 /** Shows the recent rolls, newest first, and the length of the hand. @param {Game} game @param {string} point */

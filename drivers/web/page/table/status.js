@@ -7,9 +7,12 @@
 
 import { holdStatusOf } from '../night/hold.js';
 import { lobbyStatusOf } from '../night/start.js';
-import { listNames, say } from '../text/format.js';
+import { comeOutsLeft, stakeOf } from '../night/tournament.js';
+import { chips, listNames, say } from '../text/format.js';
 import { words as nightWords } from '../text/night.js';
 import { words } from '../text/table.js';
+import { words as tournamentWords } from '../text/tournament.js';
+import { adviceOf, entryOf, lineOf } from '../tournament/entry.js';
 import { lacksLineBet } from './autopilot.js';
 import { plain } from './game.js';
 import { cannotBet } from './wagers.js';
@@ -29,8 +32,22 @@ import { cannotBet } from './wagers.js';
 
 const { status } = words;
 
-/** @param {{name: string}[]} people */
-const names = (people) => listNames(people, 'conjunction', 3);
+/** Lists players, first those who are offline. @param {Game} game @param {{key: string, name: string}[]} people */
+function names({ night }, people) {
+  const offline = people.filter(({ key }) => night.isOffline(key));
+  const marked = offline.map(({ name }) => ({ name: say(status.isOffline, { name }) }));
+  return listNames([...marked, ...people.filter((person) => !offline.includes(person))], 'conjunction', 3);
+}
+
+/** Says whom the table waits for, apart from the page's player. @param {Game} game @param {Scene} scene */
+function waitingOf(game, { players }) {
+  const late = game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
+  const people = late.length ? late : players.filter(({ shooter, isYou }) => shooter && !isYou);
+  return {
+    sentence: people.length ? say(late.length ? status.waitingFor : status.shooter, { who: names(game, people) }) : '',
+    isUrgent: people.some(({ key }) => game.night.isOffline(key)),
+  };
+}
 
 /** A problem with the connection or the network, or an empty string. @param {Game} game */
 export function warningOf(game) {
@@ -52,6 +69,8 @@ export function statusOf(game, rebuy, autopilot) {
   if (!scene)
     return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
   const exception = exceptionOf(game, scene, rebuy);
+  const entry = entryOf(game);
+  if (entry && !exception) return tournamentTurnOf(game, scene, entry, autopilot);
   const turn = { ...turnOf(game, scene, autopilot), offersRebuy: cannotBet(game) && rebuy.isOffered };
   const closing = scene.seat.hosting?.closing && { ...turn, sentence: status.closing, isUrgent: true };
   const usual = exception ? { ...exception, isUrgent: true } : closing || turn;
@@ -67,14 +86,19 @@ export function publicStatusOf(game) {
   const { hosting } = scene.seat;
   const shooter = scene.players.find((player) => player.shooter);
   const late = game.betting.seconds ? scene.players.filter(({ awaited }) => awaited) : [];
+  const { tournament, isScored } = game.night;
+  if (tournament && !comeOutsLeft(tournament)) return tournamentWords.status.over;
   if (hosting?.closing) return status.closing;
   if (game.night.isInLobby) return nightWords.lobby.waiting;
   if (hosting?.paused) return holdStatusOf(game, true)?.sentence ?? status.paused;
   if (game.isRolling) return status.rolling;
   if (!shooter) return words.tv.noShooter;
+  const stake = tournament && isScored && !scene.seat.point ? stakeOf(tournament) : 0;
+  const owing = scene.players.filter((it) => (it.awaited || it.shooter) && Math.abs(lineOf(it.bets)) < stake);
+  if (owing.length) return say(tournamentWords.status.stakes, { n: chips(stake), who: names(game, owing) });
   const sentence = late.length
-    ? say(status.waitingFor, { who: names(late) })
-    : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: shooter.name });
+    ? say(status.waitingFor, { who: names(game, late) })
+    : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: names(game, [shooter]) });
   return hosting?.last_hand ? `${status.lastHand} ${sentence}` : sentence;
 }
 
@@ -89,7 +113,7 @@ function exceptionOf(game, { seat }, rebuy) {
     return lobbyStatusOf(game) ?? holdStatusOf(game) ?? { sentence: status.paused, button: 'paused' };
   // With a point on, a shooter needs no chips to roll for the others.
   const isNeeded = game.isShooter && !seat.away && !seat.cannot_roll && game.others.length > 0;
-  if (game.isBroke && !seat.on_table && !isNeeded) {
+  if (game.isBroke && !seat.on_table && !isNeeded && !entryOf(game)) {
     if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
     if (rebuy.refusal) return { sentence: rebuy.refusal, button: 'watching' };
     if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };
@@ -98,18 +122,37 @@ function exceptionOf(game, { seat }, rebuy) {
   return seat.away ? { sentence: status.away, button: 'back' } : null;
 }
 
-/** @param {Game} game @param {Scene} scene @param {Autopilot} autopilot @returns {Status} */
-function turnOf(game, { seat, table, players }, { isStaying, seconds }) {
+/** @param {Game} game @param {Scene} scene @param {import('../tournament/entry.js').Entry} entry @param {Autopilot} autopilot @returns {Status} */
+function tournamentTurnOf(game, scene, entry, { seconds }) {
+  const turn = turnOf(game, scene, { isStaying: false, seconds });
+  const { seat } = scene;
+  if (!entry.left) return { sentence: tournamentWords.status.over, button: 'over' };
+  if (!seat.seated && (game.doing.has('sit') || seat.hosting?.removed.includes(seat.player)))
+    return { sentence: tournamentWords.status.seating, button: 'connecting' };
+  if (!seat.seated || game.isRolling || game.doing.has('roll')) return turn;
+  const advice = adviceOf(game, entry, game.isShooter ? status.yourDice : waitingOf(game, scene).sentence);
+  const sentence = seat.hosting?.closing
+    ? status.closing
+    : seat.hosting?.last_hand
+      ? `${status.lastHand} ${advice}`
+      : advice;
+  if (seconds) return { sentence, button: game.isShooter ? 'rollSoon' : 'readySoon', values: { n: seconds } };
+  return { ...turn, sentence, button: turn.button === 'isReady' ? 'waiting' : turn.button };
+}
+
+/** @param {Game} game @param {Scene} scene @param {Pick<Autopilot, 'isStaying' | 'seconds'>} autopilot @returns {Status} */
+function turnOf(game, scene, { isStaying, seconds }) {
+  const { seat, table, players } = scene;
   if (game.isRolling) return { sentence: status.rolling, button: 'rolling' };
   const shooter = players.find((player) => player.shooter);
   if (!seat.seated) return { sentence: shooter ? status.sit : status.noShooter, button: 'sit' };
   const late = game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
   if (shooter?.isYou) {
-    const [who, values] = [names(late), { n: late.length }];
+    const [who, values] = [names(game, late), { n: late.length }];
     if (game.doing.has('roll')) {
       if (game.diceWait.sentence) return { sentence: status.diceWait, button: 'diceWait', isUrgent: true };
       return late.length
-        ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values }
+        ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values, isUrgent: true }
         : { sentence: status.rolling, button: 'rolling' };
     }
     if (lacksLineBet(game)) {
@@ -129,10 +172,10 @@ function turnOf(game, { seat, table, players }, { isStaying, seconds }) {
       ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values }
       : { sentence: status.youRoll, button: 'roll' };
   }
-  const values = { who: shooter?.name ?? words.rail.nobody };
+  const values = { who: shooter ? names(game, [shooter]) : words.rail.nobody };
   if (game.doing.has('ready') || players.some(({ isYou, ready }) => isYou && ready)) {
     return {
-      sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values),
+      ...waitingOf(game, scene),
       button: isStaying ? 'staying' : 'isReady',
     };
   }

@@ -10,6 +10,8 @@
 import { canBeCalled, isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
+import { words as tournamentWords } from '../text/tournament.js';
+import { entryOf } from '../tournament/entry.js';
 import { later } from '../ui/later.js';
 import { CHIPS } from '../ui/pieces.js';
 import { isLate, plain } from './game.js';
@@ -79,12 +81,13 @@ export class Wagers extends EventTarget {
     return !this.game.seat || chip <= this.#spendable;
   }
 
-  /** The balance less the chips that are on their way. */
+  /** The balance, within a tournament's limit, less the chips that are on their way. */
   get #spendable() {
+    const room = (entryOf(this.game)?.limit ?? Infinity) - (this.game.seat?.on_table ?? 0);
     const bets = new Set(this.#sent.map(({ bet }) => bet));
     return Math.max(
       0,
-      [...bets].reduce((left, bet) => left - this.sent(bet), this.game.balance ?? 0),
+      [...bets].reduce((left, bet) => left - this.sent(bet), Math.min(this.game.balance ?? 0, room)),
     );
   }
 
@@ -148,14 +151,28 @@ export class Wagers extends EventTarget {
     const needed = closed?.cause?.code === 'insufficient_funds' && closed.cause.value;
     if (closed && !needed) return plain(closed.why, closed.cause);
     if (!seat.balance && !seat.seated) return words.status.noChips;
-    if (!this.#spendable) return words.did.noChipsLeft;
+    if (!this.#spendable) return (seat.balance > 0 && this.#limitRule) || words.did.noChipsLeft;
     const price = Number(needed) || (this.choice(bet)?.minimum_price ?? 0);
     const values = { bet: nameOf(bet), n: chips(price), balance: chips(this.#spendable) };
     return say(price > this.#spendable ? words.did.tooFew : words.did.atLimit, values);
   }
 
-  /** Places the selected chip, or says why that is not possible. @param {string} bet */
+  /** A tournament's limit in words, or an empty string. */
+  get #limitRule() {
+    const entry = entryOf(this.game);
+    return entry ? say(tournamentWords.atLimit, { n: chips(entry.limit) }) : '';
+  }
+
+  /** Bets a tournament's stake or its odds, which need no confirmation. @param {Stake} stake @param {string} [message] */
+  placeAgreed(stake, message) {
+    void this.#commit([stake], message);
+  }
+
+  /** Places the selected chip, or a tournament's stake on an empty line, or says why that is not possible. @param {string} bet */
   place(bet) {
+    const isEmptyLine = /^(dont_)?pass$/.test(bet) && !this.stake('pass') && !this.stake('dont_pass');
+    const due = isEmptyLine ? entryOf(this.game)?.due : 0;
+    if (due && due <= (this.choice(bet)?.maximum ?? 0)) return this.placeAgreed({ bet, amount: due });
     const amount = this.fit(bet, this.chip);
     if (!amount) return this.game.tell(this.obstacle(bet), true);
     const unit = this.choice(bet)?.unit ?? 1;
@@ -167,6 +184,10 @@ export class Wagers extends EventTarget {
   async make(stakes) {
     const name = listOf(stakes);
     if (this.#pending.has(name)) return false;
+    if (this.#limitRule && totalOf(stakes) > this.#spendable) {
+      this.game.tell(this.#limitRule, true);
+      return false;
+    }
     this.#pending.add(name);
     return this.#move(stakes).finally(() => this.#pending.delete(name));
   }
@@ -183,11 +204,16 @@ export class Wagers extends EventTarget {
     return isWanted;
   }
 
-  /** Bets as one move, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
+  /** Bets as one move, once going all in is confirmed. @param {Stake[]} stakes @param {string} [message] */
   async #move(stakes, message) {
     // The node refuses a typed amount above the balance, and says why.
     const isAllIn = totalOf(stakes) >= ALL_IN * this.#spendable && totalOf(stakes) <= this.#spendable;
     if (isAllIn && !(await this.#confirmAllIn(stakes))) return false;
+    return this.#commit(stakes, message);
+  }
+
+  /** Sends a move, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
+  async #commit(stakes, message) {
     if (message)
       this.game.confirm(this.game.node.condition.online ? message : say(words.did.unsent, { bets: listOf(stakes) }));
     const move = { stakes, done: Promise.all(stakes.map((stake) => this.#send(stake))) };

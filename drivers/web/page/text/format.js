@@ -19,10 +19,10 @@ export const say = (template, values) =>
 const numbers = new Intl.NumberFormat('en');
 
 /** An amount of chips, with separators. @param {number} amount */
-export const chips = (amount) => numbers.format(amount);
+export const chips = (amount) => numbers.format(amount).replace('-', '−');
 
 /** `+12`, `−5` or `0`. @param {number} amount */
-export const signed = (amount) => (amount > 0 ? `+${chips(amount)}` : amount < 0 ? `−${chips(-amount)}` : '0');
+export const signed = (amount) => (amount > 0 ? `+${chips(amount)}` : chips(amount || 0));
 
 /**
  * How far block time is ahead of this device's clock, as it is after a validator's clock was fast. Up to a minute is

@@ -16,10 +16,14 @@ export function trouble(error) {
   return code === 'busy' ? 'No answer from the table. Try again in a moment.' : sentence(error);
 }
 
-/** Returns the line under a name in the standings. @param {{isLate: boolean, received: number}} row @param {string} [first] */
-export function noteOf({ isLate, received }, first = '') {
+/** Returns the line under a name in the standings. @param {{isLate: boolean, received: number, score?: number | null}} row @param {string} [first] */
+export function noteOf({ isLate, received, score = null }, first = '') {
   const { standings } = words;
-  const parts = [first, isLate && standings.late, received && say(standings.received, { n: chips(received) })];
+  const parts = [
+    first,
+    isLate && (score === null ? standings.late : standings.noPlace),
+    received && say(standings.received, { n: chips(received) }),
+  ];
   return parts.filter(Boolean).join(', ');
 }
 
@@ -56,7 +60,12 @@ export const words = {
     net: 'Net',
     you: '{name} (you)',
     boughtIn: 'Bought in for {n}',
+    putIn: 'Put in {n}',
+    score: 'Score',
+    missed: 'Missed',
+    offline: 'offline',
     late: 'late',
+    noPlace: 'missed over half',
     received: 'received\u00a0{n}',
     others: 'Other players',
     bank: 'The bank',

@@ -11,11 +11,13 @@
 import { ROOT, download, servedVersion } from '../node/origin.js';
 import { text } from '../text/format.js';
 import { hideBar, showBar } from './bar.js';
+import { h } from './dom.js';
 
 /** The delay before a player is told that a part is loading. */
 const NOTICE_MS = 1500;
 /** The time after which an import counts as stalled. It may still finish. */
 const STALL_MS = 6000;
+const STYLES_RETRY_MS = 3000;
 /** The delays before the retries. After the last, only a reload is left. */
 const RETRIES_MS = [300, 1000, 3000, 5000, 10_000, 20_000, 30_000, 60_000];
 /** The number of failed attempts after which the player gets advice. */
@@ -61,6 +63,16 @@ export async function later(load) {
   clearTimeout(timer);
   if (overdue.delete(load)) showState();
   return module;
+}
+
+/** Adds a style sheet, and retries until it has loaded. @param {URL} url */
+export function loadStyles(url) {
+  const link = h('link', { rel: 'stylesheet', href: url.href });
+  link.addEventListener('error', () => {
+    link.remove();
+    setTimeout(() => loadStyles(url), STYLES_RETRY_MS);
+  });
+  document.head.append(link);
 }
 
 /** All parts share one message, so that one's failure does not replace the result of a tap. */

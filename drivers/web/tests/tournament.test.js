@@ -1,0 +1,123 @@
+// @ts-check
+/** Tournaments with a real host. They pass with any dice. */
+
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { after, afterEach, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { launch } from './browser.js';
+import { Night, joinAs } from './network.js';
+import { PATIENCE, arrive, button, choose, closePages, go, press } from './people.js';
+import { SIZES, audit, shoot } from './screens.js';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+/** @type {import('playwright-core').Browser} */
+let browser;
+before(async () => void (browser = await launch()));
+afterEach(() => closePages(browser));
+after(() => browser?.close());
+
+/** Joins, and waits for a seat in the lobby. @param {string} link @param {string} name */
+async function enter(link, name) {
+  const page = await arrive(browser, 'about:blank', SIZES.small);
+  await joinAs(page, link, name);
+  await page.locator('#go', { hasText: /You’re in|Everybody’s in/ }).waitFor();
+  return page;
+}
+
+/** @param {Page} page @param {string} way */
+const stake = (page, way) => press(page, `#way-${way}[aria-disabled="false"]`);
+
+/** Presses Ready and Roll, to save time, until a number of come-outs is decided. @param {Page[]} pages @param {number} played */
+async function playUntil(pages, played) {
+  const hurry = (/** @type {number} */ played) => {
+    if (document.querySelector(`#goal[data-played="${played}"], #closing`)) return null;
+    const go = /** @type {HTMLElement} */ (document.getElementById('go'));
+    if (go.textContent.includes('Automatic') && go.ariaDisabled === 'false') go.click();
+    return document.getElementById('play')?.dataset.round;
+  };
+  for (let [seen, since] = ['', Date.now()]; ; await sleep(150)) {
+    const rounds = await Promise.all(pages.map((page) => page.evaluate(hurry, played)));
+    if (rounds.every((round) => round === null)) return;
+    if (rounds.join() !== seen) [seen, since] = [rounds.join(), Date.now()];
+    assert.ok(Date.now() - since < PATIENCE, `the table is stuck in round ${seen}`);
+  }
+}
+
+test('a tournament goes on without a closed and a frozen phone, which return without a step', async (t) => {
+  // No timer of the table ends a wait before the test gives up.
+  const night = await Night.start(['--tournament=1'], { window_ms: 600_000 });
+  t.after(() => night.close());
+  const closed = await enter(night.link, 'Maya');
+  const [ben, cleo] = [await enter(night.link, 'Ben'), await enter(night.hostLink, 'Cleo')];
+  await cleo.locator('#lobby-invitation:has(.qr)', { hasText: night.shortCode.code }).waitFor();
+  await shoot(cleo, 'tournament-lobby-host');
+  await shoot(ben, 'tournament-lobby');
+  await go(cleo, 'start');
+
+  await closed.locator('#play[data-turn] #ways').waitFor();
+  const freezer = await ben.context().newCDPSession(ben);
+  await freezer.send('Debugger.enable');
+  await Promise.all([closed.close(), freezer.send('Debugger.pause')]);
+  const goneAt = Date.now();
+  await stake(cleo, 'bold');
+  await go(cleo, 'roll');
+  await cleo.locator('#play[data-round="2"]').waitFor();
+  t.diagnostic(`the first roll came ${Date.now() - goneAt} ms after both phones had gone`);
+  await cleo.locator('.seat[data-state="offline"]', { hasText: 'Ben' }).waitFor();
+  await shoot(cleo, 'tournament-offline');
+  await playUntil([cleo], 1);
+
+  await freezer.send('Debugger.disable');
+  const maya = await closed.context().newPage();
+  maya.setDefaultTimeout(PATIENCE);
+  await maya.goto(night.link);
+  const ways = { cautious: maya, contrary: ben, bold: cleo };
+  const pages = Object.values(ways);
+  for (const played of [2, 3]) {
+    for (const page of pages) await page.locator(played === 3 ? '#stake-need' : '#stake-card').waitFor();
+    await shoot(ben, `tournament-round-${played}`);
+    await Promise.all(Object.entries(ways).map(([way, page]) => stake(page, way)));
+    await playUntil(pages, played);
+  }
+
+  await cleo.locator('#closing[data-kind="final"]').waitFor();
+  await ben.reload();
+  /** @type {{place: number, score: number, missed: number, player: {peer: string, called: string}}[]} */
+  const players = (await night.command('standings')).tonight.players.filter((/** @type {any} */ { place }) => place);
+  assert.deepEqual(Object.fromEntries(players.map((row) => [row.player.called, row.missed])), {
+    Maya: 10,
+    Ben: 10,
+    Cleo: 0,
+  });
+  const [download] = await Promise.all([cleo.waitForEvent('download'), press(cleo, '#closing-csv')]);
+  const csv = await readFile(await download.path(), 'utf8');
+  for (const { player, place, score, missed } of players) {
+    const row = `#closing-standings [data-player="${player.peer}"][data-place="${place}"][data-score="${score}"]`;
+    for (const page of pages) await page.locator(row).waitFor();
+    assert.match(csv, new RegExp(`${player.peer},.*,${place},0,${score},${missed}\\s`));
+  }
+  await shoot(ben, 'tournament-closing');
+});
+
+test('the host’s page offers a tournament, and says when the link is full', async (t) => {
+  const night = await Night.start(['--lobby', '--players', '2']);
+  t.after(() => night.close());
+  const host = await enter(night.hostLink, 'Cleo');
+  await host.locator('#lobby-link', { hasText: '1 of 2 places left' }).waitFor();
+  await audit(host);
+  for (const viewport of [SIZES.laptop, SIZES.sideways, SIZES.small]) {
+    await host.setViewportSize(viewport);
+    await shoot(host, 'host-lobby');
+  }
+  const [guest] = await Promise.all([
+    enter(night.link, 'Ben'),
+    host.locator('#toast', { hasText: 'All places are taken.' }).waitFor(),
+  ]);
+  await press(host, '#lobby-tournament');
+  await guest.locator('#lobby-terms', { hasText: '10, then 25, then 50' }).waitFor();
+  await choose(host, 'Host tools');
+  await button(host, 'Make it an ordinary night').click();
+  await guest.locator('#lobby-terms', { hasText: 'Win the most chips' }).waitFor();
+});
