@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::game::{Game, Invitation, MEMBERS, Period, Standing};
@@ -141,7 +142,7 @@ pub struct GameInvitationView {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct StandingsView {
-    /// The members who took part, highest net winnings first.
+    /// The members who took part, highest net winnings first. In a tournament, highest score first.
     pub players: Vec<RankView>,
     /// The net winnings of players who are not listed, including forgotten members.
     pub others_net: i128,
@@ -190,6 +191,13 @@ pub struct RankView {
     /// in the overall standings, and on a node that has not heard the host's notice.
     #[serde(default)]
     pub received: u64,
+    /// The score in tonight's tournament, once the member has entered. It then decides `rank` and
+    /// `place`, and `is_late` marks a member who has skipped more than half of the come-outs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub score: Option<i64>,
+    /// The stakes that were due in that tournament, and that the member did not bet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed: Option<u64>,
 }
 
 /// The state from which a [`GameView`] is built.
@@ -227,11 +235,18 @@ impl GameView {
         for standings in [&mut self.tonight, &mut self.overall] {
             let mut rank = 1;
             let mut place = 1;
-            for tied in standings.players.chunk_by_mut(|one, other| one.net == other.net) {
+            standings.players.sort_by_key(|row| Reverse(row.score));
+            let is_scored = standings.players.first().is_some_and(|row| row.score.is_some());
+            let result = |row: &RankView| row.score.ok_or(row.net);
+            for tied in standings.players.chunk_by_mut(|one, other| result(one) == result(other)) {
                 let shared = place;
                 for row in &mut *tied {
                     row.has_bet |= row.net != 0;
-                    let has_played = row.has_bet || row.on_table > 0;
+                    let has_played = if is_scored {
+                        row.score.is_some()
+                    } else {
+                        row.has_bet || row.on_table > 0
+                    };
                     let can_win = has_played && !row.is_late && row.player != self.host;
                     row.rank = rank;
                     row.place = can_win.then_some(shared);
@@ -339,6 +354,8 @@ impl Source<'_> {
             place: None,
             is_late: false,
             received: 0,
+            score: None,
+            missed: None,
         };
         StandingsView {
             players: standings.rows.iter().map(row).collect(),

@@ -4,6 +4,7 @@
 //! [`NightPlan`] from notices in the table's chat.
 
 mod term;
+mod tournament;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use self::term::{Term, is_signal};
+pub use self::tournament::{Score, Tournament};
 use crate::{GameView, LineView};
 
 /// The chat message with which a seated player asks for a break.
@@ -63,6 +65,12 @@ pub struct NightPlan {
     /// it counts as bought in. Only the host's node knows it.
     #[serde(default)]
     pub brought: BTreeMap<String, u64>,
+    /// The terms and scores, if the night is a tournament.
+    pub tournament: Option<Tournament>,
+    /// The keys of tonight's players who have lost their connection to the host. Other nodes have
+    /// only their first digits, and only in a night with a lobby.
+    #[serde(default)]
+    pub offline: BTreeSet<String>,
 }
 
 /// A number of rolls, after which the hand is played to its seven-out and the table closes.
@@ -139,6 +147,9 @@ pub struct NightResults {
     /// The chips that players got from outside the game, until the table closed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub received: BTreeMap<String, u64>,
+    /// The terms and scores, if the night is a tournament.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tournament: Option<Tournament>,
 }
 
 impl NightPlan {
@@ -155,30 +166,43 @@ impl NightPlan {
     }
 
     /// Returns the plan in the host's latest notice among `lines`, the chat of the game's table,
-    /// completed by the latest messages about breaks, the lobby and equal chips.
+    /// completed by the latest messages about the other terms.
     pub fn from_chat(game: &GameView, lines: &[LineView]) -> Option<Self> {
         let texts = host_texts(game, lines);
         let mut lobby = None;
         let mut equal_chips = None;
+        let mut tournament = None;
+        let mut offline = BTreeSet::new();
         for term in texts.iter().rev().filter_map(|text| Term::parse(text)) {
             match term {
                 Term::Lobby(is_open) => lobby = Some(is_open),
                 Term::EqualChips(chips) => equal_chips = Some(chips),
+                Term::Tournament(latest) => tournament = latest,
+                Term::Offline(keys) => offline = keys,
                 Term::Contenders(_) | Term::Received(_) => {}
             }
         }
         let link_buy_in = game.invitation.as_ref().map_or(0, |link| link.buy_in);
         let first_buy_in = equal_chips.unwrap_or(link_buy_in);
         let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in, first_buy_in));
+        let has_terms = lobby.is_some() || equal_chips.is_some() || tournament.is_some();
         let plan = Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
-            .or_else(|| (lobby.is_some() || equal_chips.is_some()).then(Self::default))?;
-        Some(Self { lobby: lobby == Some(true), equal_chips, ..plan })
+            .or_else(|| has_terms.then(Self::default))?;
+        Some(Self { lobby: lobby == Some(true), equal_chips, tournament, offline, ..plan })
+    }
+
+    /// Whether the player with this key has lost their connection to the host.
+    pub fn is_offline(&self, key: &str) -> bool {
+        self.offline.iter().any(|digits| key.starts_with(digits))
     }
 
     /// Whether `player`, who has `bought_in` chips tonight, may get a re-buy of `amount`.
     pub fn allows_rebuy(&self, player: &str, bought_in: u64, amount: u64) -> bool {
         let brought = self.brought.get(player).copied().unwrap_or(0);
-        self.rebuys.is_none_or(|limit| limit.allows(bought_in.saturating_add(brought), amount))
+        self.tournament.is_none()
+            && self
+                .rebuys
+                .is_none_or(|limit| limit.allows(bought_in.saturating_add(brought), amount))
     }
 
     /// Applies the first message about breaks in `texts`. A host need not announce open play, but a
@@ -263,13 +287,14 @@ impl NightResults {
             match term {
                 Term::Contenders(keys) => results.contenders = keys,
                 Term::Received(chips) => results.received = chips,
-                Term::Lobby(_) | Term::EqualChips(_) => {}
+                Term::Tournament(latest) => results.tournament = latest,
+                Term::Lobby(_) | Term::EqualChips(_) | Term::Offline(_) => {}
             }
         }
         results
     }
 
-    /// Marks bettors, latecomers and received chips in `game` and, once the table has closed,
+    /// Marks bettors, latecomers, scores and received chips in `game`. Once the table has closed,
     /// undoes later arrivals and re-buys in tonight's standings. Does nothing to another night.
     pub fn apply(&self, game: &mut GameView) {
         if game.started_ms != self.started_ms {
@@ -289,12 +314,23 @@ impl NightResults {
             if let Some((_, chips)) = self.received.iter().find(|(key, _)| is_meant(key)) {
                 row.received = *chips;
             }
+            if let Some(tournament) = &self.tournament {
+                let score = tournament.score(&row.player.peer);
+                row.score = score.map(|it| it.score);
+                row.missed = score.map(|it| it.missed);
+                row.is_late = score.is_some_and(|it| !tournament.has_place(it));
+            }
         }
         game.rank_players();
     }
 }
 
 impl GameView {
+    /// Returns the terms and scores, if the night is known to be a tournament.
+    pub fn tournament(&self) -> Option<&Tournament> {
+        self.plan.as_ref()?.tournament.as_ref()
+    }
+
     /// Whether the night waits for the host to say that everybody is in.
     pub fn is_in_lobby(&self) -> bool {
         self.paused && self.plan.as_ref().is_some_and(|plan| plan.lobby && plan.hold.is_none())

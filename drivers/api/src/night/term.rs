@@ -6,13 +6,17 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
+use core::str::FromStr;
 
 use bitcraps_protocol::chat::TEXT_BYTES;
 
-use super::{BACK, BREAK, BREAKS_OFF, BREAKS_ON, PREFIX};
+use super::{BACK, BREAK, BREAKS_OFF, BREAKS_ON, PREFIX, Tournament};
 
 const LOBBY: &str = "[lobby] waiting until the host says that everybody is in";
 const STARTED: &str = "[lobby] everybody is in";
+const OFFLINE: &str = "[lobby] offline: ";
+const NOBODY_OFFLINE: &str = "[lobby] offline: nobody";
+const NO_TOURNAMENT: &str = "[places] no tournament";
 const TOPPED_UP: &str = "[chips] everybody is topped up to ";
 const PLACES_FOR: &str = "[places] only for ";
 const PLACES_FOR_NOBODY: &str = "[places] only for nobody";
@@ -35,6 +39,10 @@ pub enum Term {
     Contenders(Option<BTreeSet<String>>),
     /// The chips that players got from outside the game.
     Received(BTreeMap<String, u64>),
+    /// The terms and scores, if the night is a tournament.
+    Tournament(Option<Tournament>),
+    /// The players who have lost their connection to the host.
+    Offline(BTreeSet<String>),
 }
 
 impl Term {
@@ -47,13 +55,11 @@ impl Term {
             Self::EqualChips(chips) => format!("{TOPPED_UP}{chips}"),
             Self::Contenders(None) => PLACES_FOR_ALL.into(),
             Self::Contenders(Some(keys)) if keys.is_empty() => PLACES_FOR_NOBODY.into(),
-            Self::Contenders(Some(keys)) => {
-                let notices = (MIN_KEY_DIGITS..=KEY_DIGITS).rev().map(|digits| {
-                    let keys: Vec<_> = keys.iter().map(|key| format!("{key:.digits$}")).collect();
-                    format!("{PLACES_FOR}{}", keys.join(" "))
-                });
-                first_that_fits(notices, PLACES_FOR_ALL)
-            }
+            Self::Contenders(Some(keys)) => list_keys(PLACES_FOR, keys, PLACES_FOR_ALL),
+            Self::Tournament(None) => NO_TOURNAMENT.into(),
+            Self::Tournament(Some(tournament)) => tournament.notice(),
+            Self::Offline(keys) if keys.is_empty() => NOBODY_OFFLINE.into(),
+            Self::Offline(keys) => list_keys(OFFLINE, keys, NOBODY_OFFLINE),
             Self::Received(received) => {
                 let mut largest = Vec::from_iter(received);
                 largest.sort_by_key(|(_, chips)| Reverse(**chips));
@@ -72,10 +78,18 @@ impl Term {
             PLACES_FOR_ALL => return Some(Self::Contenders(None)),
             PLACES_FOR_NOBODY => return Some(Self::Contenders(Some(BTreeSet::new()))),
             RECEIVED_NOTHING => return Some(Self::Received(BTreeMap::new())),
+            NO_TOURNAMENT => return Some(Self::Tournament(None)),
+            NOBODY_OFFLINE => return Some(Self::Offline(BTreeSet::new())),
             _ => {}
         }
+        if let Some(tournament) = Tournament::parse(text) {
+            return Some(Self::Tournament(Some(tournament)));
+        }
+        if let Some(keys) = text.strip_prefix(OFFLINE) {
+            return keys.split(' ').map(parse_key).collect::<Option<_>>().map(Self::Offline);
+        }
         if let Some(chips) = text.strip_prefix(TOPPED_UP) {
-            return parse_chips(chips).map(Self::EqualChips);
+            return parse_number(chips).map(Self::EqualChips);
         }
         if let Some(keys) = text.strip_prefix(PLACES_FOR) {
             let keys = keys.split(' ').map(parse_key).collect::<Option<_>>()?;
@@ -83,7 +97,7 @@ impl Term {
         }
         let parts = text.strip_prefix(RECEIVED)?.split("; ").map(|part| {
             let (chips, key) = part.split_once(" by ")?;
-            parse_key(key).zip(parse_chips(chips))
+            parse_key(key).zip(parse_number(chips))
         });
         parts.collect::<Option<_>>().map(Self::Received)
     }
@@ -102,11 +116,20 @@ fn first_that_fits(mut notices: impl Iterator<Item = String>, fallback: &str) ->
     notices.find(|notice| notice.len() <= TEXT_BYTES).unwrap_or_else(|| fallback.into())
 }
 
-fn parse_chips(text: &str) -> Option<u64> {
+pub(super) fn parse_number<T: FromStr>(text: &str) -> Option<T> {
     text.parse().ok().filter(|_| !text.starts_with('+'))
 }
 
-fn parse_key(text: &str) -> Option<String> {
+/// Lists `keys` after `prefix`, each with as many digits as fit.
+fn list_keys(prefix: &str, keys: &BTreeSet<String>, fallback: &str) -> String {
+    let notices = (MIN_KEY_DIGITS..=KEY_DIGITS).rev().map(|digits| {
+        let keys: Vec<_> = keys.iter().map(|key| format!("{key:.digits$}")).collect();
+        format!("{prefix}{}", keys.join(" "))
+    });
+    first_that_fits(notices, fallback)
+}
+
+pub(super) fn parse_key(text: &str) -> Option<String> {
     let is_hex = text.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
     (is_hex && (MIN_KEY_DIGITS..=64).contains(&text.len())).then(|| text.into())
 }

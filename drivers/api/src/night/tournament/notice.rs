@@ -1,0 +1,61 @@
+//! The chat message with a tournament's terms and scores (`protocol/docs/formats.md`, Night notices).
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use bitcraps_protocol::chat::TEXT_BYTES;
+
+use super::super::term::{parse_key, parse_number};
+use super::{Score, Tournament};
+
+const PREFIX: &str = "[places] tournament of ";
+/// Fewer digits than in other notices, so that about 20 players fit.
+const KEY_DIGITS: usize = 8;
+
+impl Tournament {
+    /// Returns the message, with as many players as fit, best first.
+    pub(in crate::night) fn notice(&self) -> String {
+        let Self { chips, stakes: [first, second, third], come_outs, played, .. } = self;
+        let mut notice = format!(
+            "{PREFIX}{chips}, stakes {first} {second} {third}, rounds of {come_outs}, played {played}"
+        );
+        let mut best = Vec::from_iter(&self.scores);
+        best.sort_by_key(|(_, score)| Reverse((self.has_place(**score), score.score)));
+        for (key, Score { score, missed, skipped }) in best {
+            let part = format!("; {key:.KEY_DIGITS$} {score} {missed} {skipped}");
+            if notice.len() + part.len() > TEXT_BYTES {
+                break;
+            }
+            notice.push_str(&part);
+        }
+        notice
+    }
+
+    pub(in crate::night) fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.strip_prefix(PREFIX)?.split("; ");
+        let (chips, rest) = parts.next()?.split_once(", stakes ")?;
+        let (stakes, rest) = rest.split_once(", rounds of ")?;
+        let (come_outs, played) = rest.split_once(", played ")?;
+        let stakes: Vec<_> = stakes.split(' ').map(parse_number).collect::<Option<_>>()?;
+        Some(Self {
+            chips: parse_number(chips)?,
+            stakes: stakes.try_into().ok()?,
+            come_outs: parse_number(come_outs).filter(|count| *count > 0)?,
+            played: parse_number(played)?,
+            next_roll: None,
+            scores: parts.map(parse_score).collect::<Option<_>>()?,
+        })
+    }
+}
+
+fn parse_score(text: &str) -> Option<(String, Score)> {
+    let [key, score, missed, skipped] = text.split(' ').collect::<Vec<_>>().try_into().ok()?;
+    let score = Score {
+        score: parse_number(score)?,
+        missed: parse_number(missed)?,
+        skipped: parse_number(skipped)?,
+    };
+    Some((parse_key(key)?, score))
+}

@@ -1,0 +1,205 @@
+use std::println;
+use std::vec::Vec;
+
+use bitcraps_protocol::craps::{Chips, RollTicket};
+use bitcraps_protocol::rng::Rng;
+
+use super::*;
+
+const BANK: u8 = 9;
+
+/// A tournament with 500 chips at a real table. Players are numbered.
+#[derive(Clone)]
+struct Game {
+    table: Table,
+    tournament: Tournament,
+}
+
+/// The guide's three suggestions, and ways to avoid playing.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Style {
+    Cautious,
+    Bold,
+    Contrary,
+    BetsOnce,
+    Hedges,
+    ArrivesLate,
+}
+
+fn key(player: u8) -> String {
+    PeerId([player; 32]).to_string()
+}
+
+impl Game {
+    fn new(come_outs: u32) -> Self {
+        let rules = Rules::default();
+        let tournament = Tournament::new(500, come_outs, &rules, 1);
+        let table = Table::open(rules, Player([BANK; 32]), Chips(500_000), Moment::default());
+        Self { table: table.unwrap(), tournament }
+    }
+
+    fn bet(&mut self, player: u8, bet: Bet, amount: u64) {
+        let player = Player([player; 32]);
+        self.table.sit(player).ok();
+        self.table.bet(player, self.table.round(), bet, Chips(amount), Moment::default()).unwrap();
+    }
+
+    /// Lets the house throw.
+    fn roll(&mut self, first: u8, second: u8) {
+        let mut later = Moment::default();
+        (later.height.0, later.time.0) = (1_000, 1_000_000);
+        self.table.roll(None, self.table.round(), later, RollTicket::default()).unwrap();
+        self.tournament.settle(&mut self.table, Dice::new(first, second).unwrap());
+    }
+
+    fn scores(&self) -> Vec<i64> {
+        self.tournament.scores.values().map(|it| it.score).collect()
+    }
+
+    fn leaders(&self) -> Vec<usize> {
+        let scores = self.scores();
+        (0..scores.len()).filter(|at| scores.iter().all(|it| *it <= scores[*at])).collect()
+    }
+
+    fn bet_on_come_out(&mut self, player: u8, style: Style) {
+        let bets: &[Bet] = match style {
+            Style::BetsOnce if self.tournament.played > 0 => &[],
+            Style::ArrivesLate if self.tournament.round() < ROUNDS => &[],
+            Style::Cautious | Style::Bold | Style::BetsOnce | Style::ArrivesLate => &[Bet::Pass],
+            Style::Contrary => &[Bet::DontPass],
+            Style::Hedges => &[Bet::Pass, Bet::DontPass],
+        };
+        for bet in bets {
+            if self.table.is_working(Player([player; 32]), *bet).is_none() {
+                self.bet(player, *bet, self.tournament.stake());
+            }
+        }
+    }
+
+    fn take_double_odds(&mut self, player: u8) {
+        let stake = self.tournament.stake();
+        let most = (self.tournament.limit(&key(player)) - stake).min(2 * stake);
+        let choice =
+            self.table.choice_of(Player([player; 32]), Bet::PassOdds, Chips(most)).unwrap();
+        if choice.maximum.0 <= most {
+            self.bet(player, Bet::PassOdds, choice.maximum.0);
+        }
+    }
+
+    fn play_come_out(&mut self, styles: [Style; 4], rng: &mut Rng) {
+        let mut die = || rng.below(6) as u8 + 1;
+        (0..).zip(styles).for_each(|(player, style)| self.bet_on_come_out(player, style));
+        self.roll(die(), die());
+        for (player, style) in (0..).zip(styles) {
+            if self.table.point().is_some() && matches!(style, Style::Bold | Style::ArrivesLate) {
+                self.take_double_odds(player);
+            }
+        }
+        while self.table.point().is_some() {
+            self.roll(die(), die());
+        }
+    }
+}
+
+#[test]
+fn missing_and_hedged_stakes_are_subtracted_once_per_come_out() {
+    let mut game = Game::new(1);
+    game.bet(0, Bet::Pass, 10);
+    game.bet(1, Bet::Pass, 10);
+    game.bet(1, Bet::DontPass, 6);
+    game.bet(BANK, Bet::Pass, 10);
+    game.table.sit(Player([2; 32])).unwrap();
+    game.roll(2, 2);
+    game.roll(2, 3);
+    assert_eq!((game.scores(), game.tournament.played), ([500, 494, 490].into(), 0));
+    game.roll(1, 3);
+    assert_eq!((game.scores(), game.tournament.stake()), ([510, 498, 490].into(), 25));
+}
+
+#[test]
+fn borrowed_chips_can_lose_but_not_win_and_a_broke_player_can_win_the_stake() {
+    let mut game = Game::new(2);
+    game.bet(0, Bet::Pass, 500);
+    game.bet(1, Bet::Pass, 2_000);
+    game.bet(2, Bet::DontPass, 2_000);
+    game.roll(3, 4);
+    assert_eq!(game.scores(), [1_000, 1_000, -1_500]);
+    game.bet(2, Bet::Pass, 100);
+    game.roll(3, 4);
+    assert_eq!(game.scores(), [990, 990, -1_490]);
+}
+
+#[test]
+fn new_key_starts_no_higher_than_last_place_and_needs_half_of_the_come_outs() {
+    for (line, start) in [(Bet::Pass, 465), (Bet::DontPass, 300)] {
+        let mut game = Game::new(1);
+        for _ in 0..2 {
+            game.bet(0, line, 100);
+            game.roll(3, 4);
+        }
+        game.bet(1, Bet::Pass, 50);
+        game.roll(3, 4);
+        let late = game.tournament.score(&key(1)).unwrap();
+        assert_eq!(late, Score { score: start + 50, missed: 35, skipped: 2 });
+        let scores = game.tournament.scores.values();
+        assert_eq!(Vec::from_iter(scores.map(|it| game.tournament.has_place(*it))), [true, false]);
+
+        let over = game.tournament.clone();
+        game.bet(0, Bet::Pass, 50);
+        game.roll(3, 4);
+        assert_eq!(game.tournament, over);
+    }
+}
+
+#[test]
+fn stakes_stay_within_the_limits_of_the_table() {
+    let mut rules = Rules::default();
+    (rules.limits.line.min, rules.limits.line.max) = (Chips(20), Chips(60));
+    assert_eq!(Tournament::new(500, 8, &rules, 1).stakes, [20, 50, 60]);
+    assert_eq!(Tournament::new(0, 8, &Rules::default(), 1).stakes, [1, 2, 5]);
+}
+
+#[test]
+fn notice_of_a_full_game_keeps_the_best_scores() {
+    let mut tournament = Game::new(8).tournament;
+    let score = |player| Score { score: 400 + i64::from(player), missed: 10, skipped: 1 };
+    tournament.scores = (0..160).map(|player| (key(player), score(player))).collect();
+    let parsed = Tournament::parse(&tournament.notice()).unwrap();
+    assert!((140..160).all(|player| parsed.score(&key(player)) == Some(score(player))));
+    assert!(tournament.notice().len() <= bitcraps_protocol::chat::TEXT_BYTES);
+}
+
+/// The variable `TOURNAMENTS` sets their number. Wins are counted by score alone, without the rule
+/// that would deny the fourth player a place.
+#[test]
+fn playing_is_rewarded_and_the_last_round_matters() {
+    let count: u32 = std::env::var("TOURNAMENTS").map_or(300, |it| it.parse().unwrap());
+    let fresh = Game::new(Tournament::COME_OUTS);
+    let mut rng = Rng::new([1; 32]);
+    for fourth in [Style::BetsOnce, Style::Hedges, Style::ArrivesLate] {
+        let styles = [Style::Cautious, Style::Bold, Style::Contrary, fourth];
+        let (mut wins, mut ties, mut changes, mut rolls) = ([0; 4], 0, 0, 0);
+        for _ in 0..count {
+            let mut game = fresh.clone();
+            while game.tournament.round() < ROUNDS {
+                game.play_come_out(styles, &mut rng);
+            }
+            let before = game.leaders();
+            while !game.tournament.is_over() {
+                game.play_come_out(styles, &mut rng);
+            }
+            let winners = game.leaders();
+            winners.iter().for_each(|winner| wins[*winner] += 1);
+            ties += u32::from(winners.len() > 1);
+            changes += u32::from(winners.iter().all(|winner| !before.contains(winner)));
+            rolls += game.table.round().0 - 1;
+        }
+        let percent = |part: u32| 100.0 * f64::from(part) / f64::from(count);
+        let (wins, ties, changes) = (wins.map(percent), percent(ties), percent(changes));
+        println!(
+            "{styles:?} win {wins:.1?} %; ties {ties:.1} %; new leader {changes:.1} %; {} rolls",
+            rolls / u64::from(count)
+        );
+        assert!(wins[3] < 2.0 && ties < 5.0 && changes >= 100.0 / 3.0);
+    }
+}
