@@ -1,9 +1,12 @@
 //! The transport's side of a host: opening links, delivering received frames, reporting sent ones.
 
+use std::time::{Duration, Instant};
+
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkId, LinkKind};
 use bytes::Bytes;
 
 use crate::runtime::gateways::{Gateways, Route};
+use crate::runtime::heartbeat::{self, Heartbeat};
 use crate::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Shared};
 use crate::runtime::listeners::Listeners;
 use crate::runtime::pending_writes::PendingWrites;
@@ -51,11 +54,16 @@ impl Links {
         sink: Box<dyn LinkSink>,
         on_credit: impl Fn() + Send + Sync + 'static,
     ) -> LinkInbound {
+        let is_page = endpoint.transport == Endpoint::PAGE;
         let up = |link| LinkUp { link, kind, mtu, direction, endpoint, sink };
         let is_isolated = *lock(&self.inbox.is_isolated);
         let link =
             if is_isolated { None } else { self.inbox.open_link(StdArc::new(on_credit), up) };
-        LinkInbound(LinkOutbound { link, inbox: self.inbox.clone() })
+        let inbound = LinkInbound(LinkOutbound { link, inbox: self.inbox.clone() });
+        if is_page {
+            inbound.mark_as_page();
+        }
+        inbound
     }
 
     /// Registers how to dial endpoints of `transport`. `dial` is called on the node's thread, must
@@ -113,7 +121,12 @@ impl Links {
 
     /// Whether a page is at the other end of an open link, which `transport` carries.
     pub fn is_page(&self, link: LinkId, transport: u8) -> bool {
-        transport == Endpoint::PAGE || lock(&self.inbox.page_links).contains(&link)
+        transport == Endpoint::PAGE || lock(&self.inbox.page_links).contains_key(&link)
+    }
+
+    /// Returns the time since the last heartbeat on a page's link; `None` if it has sent none.
+    pub fn heartbeat_age(&self, link: LinkId) -> Option<Duration> {
+        lock(&self.inbox.page_links).get(&link)?.last().map(|at| at.elapsed())
     }
 
     /// Returns the registry in which TCP listeners report their connections.
@@ -145,7 +158,14 @@ impl LinkInbound {
     /// link has no credit: stop reading and retry after `on_credit`. Frames on a link that is down
     /// are discarded.
     pub fn try_receive(&self, frame: Bytes) -> Result<(), Bytes> {
-        self.0.link.map_or(Ok(()), |link| self.0.inbox.receive(link, frame))
+        let Some(link) = self.0.link else { return Ok(()) };
+        if frame == heartbeat::FRAME
+            && let Some(heartbeat) = lock(&self.0.inbox.page_links).get_mut(&link)
+            && heartbeat.record(Instant::now())
+        {
+            return Ok(());
+        }
+        self.0.inbox.receive(link, frame)
     }
 
     /// Reports the current route of an iroh link, for the status.
@@ -157,7 +177,7 @@ impl LinkInbound {
 
     /// Reports that a page is at the other end, although the link's transport is TCP.
     pub fn mark_as_page(&self) {
-        lock(&self.0.inbox.page_links).extend(self.0.link);
+        lock(&self.0.inbox.page_links).extend(self.0.link.map(|link| (link, Heartbeat::default())));
     }
 
     /// The handle with which the sending side of the transport calls [`LinkOutbound::sent`].

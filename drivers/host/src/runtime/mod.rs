@@ -8,6 +8,7 @@ pub(crate) mod endpoint;
 mod faults;
 mod gateways;
 mod handle;
+mod heartbeat;
 mod host;
 pub mod inbox;
 pub(crate) mod known_validators;

@@ -8,7 +8,7 @@
 mod held;
 mod queue;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
@@ -22,6 +22,7 @@ use bytes::Bytes;
 
 use crate::runtime::contacts::Contacts;
 use crate::runtime::gateways::Gateways;
+use crate::runtime::heartbeat::Heartbeat;
 use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
 use crate::runtime::listeners::Listeners;
@@ -148,8 +149,8 @@ pub(crate) struct Shared {
     pub(crate) contacts: Contacts,
     pub(crate) gateways: Gateways,
     pub(crate) listeners: Listeners,
-    /// The open links that are WebSockets of pages.
-    pub(crate) page_links: Mutex<BTreeSet<LinkId>>,
+    /// The open links of pages.
+    pub(crate) page_links: Mutex<BTreeMap<LinkId, Heartbeat>>,
     pub(crate) services: Services,
     pub(crate) writes: PendingWrites,
     pub(crate) phase: Phase,
