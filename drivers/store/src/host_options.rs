@@ -69,7 +69,10 @@ impl HostOption {
             None => vec![flag],
             Some(name) if self.flag.is_empty() => vec![name],
             Some(name) if self.is_rules_copy() => vec![flag, full_path(data_dir, &name)],
-            Some(value) if value.starts_with('-') => vec![format!("{flag}={value}")],
+            // A tournament's length is optional, so as a word of its own it would be the game's name.
+            Some(value) if value.starts_with('-') || self.flag == "tournament" => {
+                vec![format!("{flag}={value}")]
+            }
             Some(value) => vec![flag, value],
         }
     }

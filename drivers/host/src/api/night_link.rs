@@ -62,6 +62,13 @@ pub enum NightRequest {
         #[serde(default)]
         equal_chips: bool,
     },
+    /// Chooses whether the night is a tournament, before its first roll. Once the table has closed,
+    /// it applies to the next night.
+    SetTournament {
+        /// The number of come-outs in each of the three rounds, usually 8 and at most 100; `None`
+        /// for an ordinary night.
+        come_outs: Option<u32>,
+    },
 }
 
 /// The settings of the current night or, once its table has closed, of the next one.
@@ -80,6 +87,8 @@ pub struct NightSettings {
     /// Whether the night waits for the host to say that everybody is in.
     #[serde(default)]
     pub in_lobby: bool,
+    /// The number of come-outs in each round of a tournament; `None` for an ordinary night.
+    pub tournament: Option<u32>,
 }
 
 /// Everything that the program publishes. Players are given by key.

@@ -104,6 +104,7 @@ pub(super) enum HostTool {
     SetGoal { rolls: Option<u32> },
     SetRebuys { limit: Option<u32> },
     SetBots { count: u8 },
+    SetTournament { come_outs: Option<u32> },
     PlayAgain {},
     Start {},
     Rematch { lobby: bool, equal_chips: bool },
@@ -171,6 +172,7 @@ impl HostTool {
             Self::SetGoal { rolls } => Some(NightRequest::SetGoal { rolls }),
             Self::SetRebuys { limit } => Some(NightRequest::SetRebuys { limit }),
             Self::SetBots { count } => Some(NightRequest::SetBots { count }),
+            Self::SetTournament { come_outs } => Some(NightRequest::SetTournament { come_outs }),
             Self::PlayAgain {} => Some(NightRequest::PlayAgain {}),
             Self::Start {} => Some(NightRequest::Start {}),
             Self::Rematch { lobby, equal_chips } => {

@@ -16,7 +16,7 @@ use crate::night::{Terminal, chips, roll};
 use crate::web::Browser;
 
 /// Returns the arguments of a host at whose table the shooter has `shooter_ms`.
-fn arguments(directory: &Path, shooter_ms: u64, web: &str, extra: &str) -> Vec<String> {
+pub(crate) fn arguments(directory: &Path, shooter_ms: u64, web: &str, extra: &str) -> Vec<String> {
     let rules = directory.join("quick.json");
     std::fs::write(&rules, json!({"window_ms": 0, "shooter_ms": shooter_ms}).to_string()).unwrap();
     let listen = free_place();
@@ -25,12 +25,16 @@ fn arguments(directory: &Path, shooter_ms: u64, web: &str, extra: &str) -> Vec<S
     words.split_whitespace().chain(["--rules", rules.to_str().unwrap()]).map(Into::into).collect()
 }
 
-fn start(directory: &Path, arguments: &[String]) -> Terminal {
+pub(crate) fn start(directory: &Path, arguments: &[String]) -> Terminal {
     Terminal::start(directory, "hanna", &arguments.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 /// Waits until the game of `host`, as `node` knows it, satisfies `condition`.
-async fn game_when(node: &Terminal, host: &str, condition: impl Fn(&GameView) -> bool) -> GameView {
+pub(crate) async fn game_when(
+    node: &Terminal,
+    host: &str,
+    condition: impl Fn(&GameView) -> bool,
+) -> GameView {
     until("the game changes", async || node.client.game(host).await.ok().filter(&condition)).await
 }
 
@@ -261,8 +265,8 @@ async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch
     tool(json!({"type": "set_goal", "rolls": 20})).await;
     tool(json!({"type": "set_bots", "count": 1})).await;
     let state = post(web, "/host/state", secret, json!({"after": null})).await["state"].take();
-    let settings =
-        json!({"rolls": 20, "rebuys": null, "bots": 1, "max_bots": 8, "in_lobby": false});
+    let settings = json!({"rolls": 20, "rebuys": null, "bots": 1, "max_bots": 8, "in_lobby": false,
+               "tournament": null});
     assert_eq!((&state["name"], &state["night"]), (&json!("hanna"), &settings));
     seats(&host, 1, 1).await;
     tool(json!({"type": "last_hand"})).await;

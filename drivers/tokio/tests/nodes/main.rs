@@ -86,6 +86,7 @@ mod successor;
 mod support;
 mod terminal;
 mod terms;
+mod tournament;
 mod validate;
 mod walkthrough;
 mod web;

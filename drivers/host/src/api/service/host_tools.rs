@@ -298,6 +298,7 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, RequestErr
         | HostTool::SetGoal { .. }
         | HostTool::SetRebuys { .. }
         | HostTool::SetBots { .. }
+        | HostTool::SetTournament { .. }
         | HostTool::PlayAgain {}
         | HostTool::Start {}
         | HostTool::Rematch { .. }

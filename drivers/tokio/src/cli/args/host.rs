@@ -1,5 +1,6 @@
 //! Arguments of `host`.
 
+use bitcraps_host::api::night::Tournament;
 use bitcraps_host::host_options::HostOption;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
@@ -15,7 +16,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
   bitcraps host friday --buy-in 500 --min 5 --as anna
-  bitcraps host --rolls 50 --rebuys 1 --lobby       # a contest: the best net result wins
+  bitcraps host friday --buy-in 500 --tournament    # three rounds, and a winner in 20 minutes
   bitcraps host --approve --private --bots 2
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run
@@ -65,6 +66,11 @@ pub(crate) struct Host {
     pub(crate) bank: Option<u64>,
     #[command(flatten)]
     pub(crate) house: HouseOptions,
+    /// Play a tournament: equal chips, and three rounds of N come-outs (8) with a rising stake
+    #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "8", conflicts_with_all = ["rolls", "rebuys"])]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
+    pub(crate) tournament: Option<u32>,
     /// End the night with the hand in which this many rolls are reached
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ROLLS)))]

@@ -4,6 +4,7 @@
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use bitcraps_host::api::night::Tournament;
 use bitcraps_host::api::{Code, EventView, OperationRequest, TableView, TransactionState};
 use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::rng::Rng;
@@ -82,8 +83,19 @@ impl Bot {
             return Ok(());
         }
         if turn.bet_for != Some(round) {
+            let operations = match self.humans.tournament() {
+                None => choose(&mut self.rng, &view, &turn.own),
+                Some(it) if it.is_over() || it.next_roll != Some(round) => return Ok(()),
+                Some(it) => {
+                    // The host is about to pay the stake of a bot that is broke.
+                    if view.point.is_none() && it.limit(&turn.own) == it.stake() {
+                        sleep(POLL_INTERVAL).await;
+                    }
+                    Vec::from_iter(choose_in_tournament(&mut self.rng, &view, &turn.own, &it))
+                }
+            };
             turn.bet_for = Some(round);
-            for operation in choose(&mut self.rng, &view, &turn.own) {
+            for operation in operations {
                 let started = Instant::now();
                 let is_bet = matches!(operation, OperationRequest::Bet { .. });
                 if self.attempt(operation).await? && is_bet {
@@ -231,6 +243,27 @@ fn choose(rng: &mut Rng, view: &TableView, own: &str) -> Vec<OperationRequest> {
         });
     }
     operations
+}
+
+/// Bets the stake at a come-out, and later sometimes backs a pass bet with odds.
+fn choose_in_tournament(
+    rng: &mut Rng,
+    view: &TableView,
+    own: &str,
+    tournament: &Tournament,
+) -> Option<OperationRequest> {
+    let mine = view.bets.iter().filter(|bet| bet.player == own).map(|bet| bet.bet.as_str());
+    let stake = tournament.stake();
+    let is_daring = rng.below(3) == 0;
+    let (bet, amount) = match (view.point, &mine.collect::<Vec<_>>()[..]) {
+        (None, []) if is_daring && !view.rules.crapless => ("dont_pass", stake),
+        (None, []) => ("pass", stake),
+        (Some(_), ["pass"]) if is_daring && tournament.limit(own) / 3 >= stake => {
+            ("odds:pass", 2 * stake)
+        }
+        _ => return None,
+    };
+    Some(OperationRequest::Bet { table: view.id, round: view.round, bet: bet.into(), amount })
 }
 
 /// Chooses one bet, with a stake that is a multiple of its unit.

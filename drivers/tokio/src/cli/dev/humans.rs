@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bitcraps_host::api::night::Tournament;
 use bitcraps_host::api::{SeatView, TableView};
 
 /// The human players at the bots' table. The default expects none.
@@ -20,6 +21,8 @@ struct Known {
     /// The time that humans get to bet, beyond the table's betting window.
     extra_time: Duration,
     wait: Wait,
+    /// The tournament that the humans play, whose stakes bots must bet too.
+    tournament: Option<Tournament>,
 }
 
 /// When bots wait for a human to sit down.
@@ -49,6 +52,14 @@ impl Humans {
 
     pub(crate) fn set_wait(&self, wait: Wait) {
         self.lock().wait = wait;
+    }
+
+    pub(crate) fn set_tournament(&self, tournament: Option<Tournament>) {
+        self.lock().tournament = tournament;
+    }
+
+    pub(super) fn tournament(&self) -> Option<Tournament> {
+        self.lock().tournament.clone()
     }
 
     pub(crate) fn bots(&self) -> BTreeSet<String> {

@@ -111,7 +111,7 @@ pub(super) fn seated(view: &TableView) -> impl Iterator<Item = &str> {
 }
 
 /// Has no effect if both operations fall into one roll, during which a table unseats nobody.
-async fn remove_and_readmit(
+pub(super) async fn remove_and_readmit(
     client: &Client,
     table: u32,
     player: &str,

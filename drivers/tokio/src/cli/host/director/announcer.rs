@@ -46,8 +46,8 @@ impl Announcer {
     }
 
     /// Limits the rate of changes too, for a subject that players can change at will.
-    pub(super) fn throttled(self) -> Self {
-        Self { change_interval: REPEAT_INTERVAL, ..self }
+    pub(super) fn throttled(self, change_interval: Duration) -> Self {
+        Self { change_interval, ..self }
     }
 
     /// Has the next notice sent even if it is the assumed one, if an earlier run `has_announced`.
@@ -61,6 +61,11 @@ impl Announcer {
     /// Starts afresh, for another table.
     pub(super) fn reset(&mut self) {
         self.notice.clone_from(&self.assumed);
+    }
+
+    /// Whether `notice` is the latest that was posted.
+    pub(super) fn has_posted(&self, notice: &str) -> bool {
+        self.notice == notice
     }
 
     /// Has the notice repeated soon.

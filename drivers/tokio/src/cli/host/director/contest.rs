@@ -7,7 +7,8 @@ use bitcraps_host::api::night::{NightPlan, NightResults};
 use bitcraps_host::api::{CauseCode, Code, RequestError};
 use serde::{Deserialize, Serialize};
 
-use super::decide::{Action, Member, Scene, Table};
+use super::decide::Action;
+use super::scene::{Member, Scene, Table};
 use crate::cli::output::{grouped, quantity};
 
 /// The state of one night's contest. Players are given by key.
@@ -70,6 +71,13 @@ impl Contest {
     /// Returns a member's received chips, once they are known.
     pub(super) fn received(&self, key: &str, member: &Member) -> Option<u64> {
         Some(member.received?.saturating_add(self.head_starts.get(key).copied().unwrap_or(0)))
+    }
+
+    /// Changes the level of equal chips, before the first roll.
+    pub(super) fn set_level(&mut self, level: Option<u64>) {
+        if std::mem::replace(&mut self.equal_chips, level) != level {
+            self.brought.clear();
+        }
     }
 
     pub(super) fn is_default(&self) -> bool {

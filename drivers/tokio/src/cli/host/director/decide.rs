@@ -5,16 +5,18 @@
 //! restart or a failed transaction loses none. The caller must finish one step's actions before it
 //! takes the next scene. Players are given by key.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use bitcraps_host::api::night::{
     BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
-    RebuyLimit, counted,
+    RebuyLimit, Tournament, counted,
 };
 use bitcraps_host::api::{CauseCode, Code, NightSettings, NightState, RequestError};
 use serde::{Deserialize, Serialize};
 
 use super::contest::{Carryover, Contest, Lobby};
+use super::scene::{Scene, Seat, Table};
+use super::tournament::{self, Unseating};
 
 pub(crate) const MAX_ROLLS: u32 = 10_000;
 pub(crate) const MAX_REBUYS: u32 = 100;
@@ -50,12 +52,15 @@ pub(crate) struct Director {
     carryover: Option<Carryover>,
 }
 
-/// A night's goal, limit on re-buys and number of bots.
+/// The host's choices for a night.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settings {
     pub(crate) rolls: Option<u32>,
     pub(crate) rebuys: Option<u32>,
     pub(crate) bots: u8,
+    /// The number of come-outs in each round of a tournament, which suspends the goal and the limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) tournament: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,58 +83,8 @@ struct Tonight {
     were_breaks_off: bool,
     #[serde(skip_serializing_if = "Contest::is_default")]
     contest: Contest,
-}
-
-/// The game after one block.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Scene {
-    pub(super) now_ms: u64,
-    pub(super) started_ms: u64,
-    pub(super) buy_in: u64,
-    pub(super) link_buy_in: u64,
-    pub(super) host_chips: u64,
-    /// `None` once it has closed.
-    pub(super) table: Option<Table>,
-    pub(super) members: BTreeMap<String, Member>,
-    pub(super) bots: BTreeSet<String>,
-    /// Whether the setting `breaks` is off.
-    pub(super) breaks_off: bool,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(super) struct Table {
-    pub(super) round: u64,
-    pub(super) has_point: bool,
-    pub(super) is_paused: bool,
-    pub(super) is_last_hand: bool,
-    pub(super) is_closing: bool,
-    pub(super) seats: BTreeMap<String, Seat>,
-}
-
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Seat {
-    /// Whether the player has left, and only waits for bets to play out.
-    pub(super) is_leaving: bool,
-    pub(super) is_away: bool,
-    pub(super) has_bets: bool,
-    /// Whether the player's link to the host is a page's; `None` without one.
-    pub(super) is_page: Option<bool>,
-}
-
-/// A member's figures for tonight.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Member {
-    pub(super) takes_part: bool,
-    pub(super) has_bet: bool,
-    pub(super) bought_in: u64,
-    pub(super) wants_rebuy: bool,
-    /// Whether the member is invited, and is neither the host's account nor removed.
-    pub(super) is_player: bool,
-    /// The balance plus the stakes on the table.
-    pub(super) chips: u64,
-    pub(super) net: i128,
-    /// The chips from outside the game, once they are known.
-    pub(super) received: Option<u64>,
+    #[serde(skip_serializing_if = "Unseating::is_empty")]
+    unseating: Unseating,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,6 +98,7 @@ pub(super) enum Input {
     GoalChosen(Option<u32>),
     RebuysChosen(Option<u32>),
     BotsChosen(u8),
+    TournamentChosen(Option<u32>),
     /// `host` was started with `--lobby`, possibly during a night.
     LobbyChosen,
     /// The host has said that everybody is in.
@@ -161,7 +117,14 @@ pub(super) enum Action {
     Pause,
     Resume,
     DeclineRebuy(String),
-    TopUp { player: String, amount: u64 },
+    TopUp {
+        player: String,
+        amount: u64,
+    },
+    Unseat(String),
+    Readmit(String),
+    /// Closes the table of a tournament that is over.
+    Close,
 }
 
 impl Director {
@@ -178,6 +141,8 @@ impl Director {
             self.settings.rolls = Some(rolls);
         }
         self.settings.rebuys = changed(options.rebuys, before.rebuys).or(self.settings.rebuys);
+        self.settings.tournament =
+            changed(options.tournament, before.tournament).or(self.settings.tournament);
         if options.bots != before.bots {
             self.settings.bots = options.bots;
         }
@@ -192,19 +157,11 @@ impl Director {
         self.observe(scene);
         let mut actions = Vec::from_iter(self.apply(scene, input)?);
         if let Some(table) = scene.table.as_ref().filter(|table| !table.is_closing) {
+            actions.extend(self.prepare_tournament(scene, table));
             actions.extend(self.follow_goal(table));
-            actions.extend(self.follow_hold(table, scene.now_ms));
-            let goal = self.goal();
-            let Tonight { contest, results, called_in, .. } = &mut self.tonight;
-            contest.is_cut_short |=
-                called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
-            contest.is_cut_short &= table.is_last_hand;
-            let is_over = contest.is_cut_short || goal.is_some_and(|it| it.left(table.round) == 0);
-            contest.follow_count(scene, table, is_over, results);
-            if !is_over {
-                // Before the table resumes.
-                actions = [contest.top_ups(scene), actions].concat();
-            }
+            actions.extend(self.follow_hold(scene, table));
+            // Chips are paid before the table resumes.
+            actions = [self.follow_contest(scene, table), actions].concat();
         }
         let plan = self.plan(scene);
         let refused = scene.members.iter().filter(|(key, member)| {
@@ -217,8 +174,12 @@ impl Director {
     /// Returns the state for the API. `scene` is that of the latest step.
     pub(super) fn state(&self, scene: &Scene) -> NightState {
         let mut settings = NightSettings::default();
-        Settings { rolls: settings.rolls, rebuys: settings.rebuys, bots: settings.bots } =
-            self.settings;
+        Settings {
+            rolls: settings.rolls,
+            rebuys: settings.rebuys,
+            bots: settings.bots,
+            tournament: settings.tournament,
+        } = self.settings;
         settings.max_bots = MAX_BOTS;
         let plan = self.plan(scene);
         settings.in_lobby = plan.lobby;
@@ -253,6 +214,7 @@ impl Director {
                     own.closed.clone_from(&night.closed);
                     own.contenders.clone_from(&night.contenders);
                     own.received.clone_from(&night.received);
+                    own.tournament.clone_from(&night.tournament);
                 } else if own.closed.is_none() && own.contenders.is_none() {
                     // The next step drops them if the count is not over.
                     own.contenders.clone_from(&night.contenders);
@@ -272,6 +234,26 @@ impl Director {
 
     pub(crate) const fn season_bettors(&self) -> &BTreeSet<String> {
         &self.season_bettors
+    }
+
+    pub(super) const fn pages(&self) -> &BTreeSet<String> {
+        &self.pages
+    }
+
+    pub(super) const fn tournament(&self) -> Option<&Tournament> {
+        self.tonight.results.tournament.as_ref()
+    }
+
+    /// Returns the tournament of the night in `scene`, for scoring its rolls. If a restore has
+    /// undone one of them, the scores start again.
+    pub(super) fn tournament_to_score(&mut self, scene: &Scene) -> Option<&mut Tournament> {
+        let Tonight { results, first_round, .. } = &mut self.tonight;
+        let scores =
+            results.tournament.as_mut().filter(|_| results.started_ms == scene.started_ms)?;
+        if let Some(table) = scene.table.as_ref().filter(|it| scores.next_roll > Some(it.round)) {
+            *scores = Tournament::new(scores.chips, scores.come_outs, &table.rules, *first_round);
+        }
+        Some(scores)
     }
 
     pub(super) const fn lobby(&self) -> Lobby {
@@ -381,6 +363,29 @@ impl Director {
                 }
             }
             Input::HostPaused => self.tonight.hold = None,
+            Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
+                if table.is_some() && self.tournament().is_some() =>
+            {
+                let message = "a tournament has three rounds and no re-buys: to end it early, call \
+                               the last hand";
+                return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
+            }
+            Input::TournamentChosen(come_outs) => {
+                check(
+                    "the number of come-outs in a round",
+                    come_outs,
+                    1,
+                    Tournament::MAX_COME_OUTS,
+                )?;
+                let has_begun = |it: &Table| it.round != self.tonight.first_round || it.is_rolling;
+                if table.is_some_and(has_begun)
+                    && come_outs != self.tournament().map(|it| it.come_outs)
+                {
+                    let message = "this night has begun: call the last hand, and then choose";
+                    return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
+                }
+                self.settings.tournament = come_outs;
+            }
             Input::GoalChosen(rolls) => {
                 check("the goal", rolls, 1, MAX_ROLLS)?;
                 let first_round = self.tonight.first_round;
@@ -406,6 +411,8 @@ impl Director {
             Input::StartChosen => return self.leave_lobby(table),
             Input::RematchChosen { equal_chips } => {
                 let Tonight { contest, results, .. } = &self.tonight;
+                // A tournament has equal chips of its own.
+                let equal_chips = equal_chips && self.settings.tournament.is_none();
                 self.carryover = Some(contest.carry_over(scene, results, equal_chips)?);
             }
             Input::RematchAttempted => self.carryover = None,
@@ -455,6 +462,44 @@ impl Director {
         self.tonight.is_hold_over = false;
     }
 
+    /// Applies the choice of a tournament until the first roll, which fixes its terms.
+    fn prepare_tournament(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
+        let Tonight { results, contest, first_round, .. } = &mut self.tonight;
+        if table.round != *first_round || table.is_rolling {
+            return None;
+        }
+        let chips = scene.buy_in.max(scene.link_buy_in);
+        let create = |come_outs| Tournament::new(chips, come_outs, &table.rules, table.round);
+        let chosen = self.settings.tournament.map(create);
+        if chosen == results.tournament {
+            return None;
+        }
+        contest.set_level(chosen.as_ref().map(|_| chips));
+        results.tournament = chosen;
+        self.open_lobby(table)
+    }
+
+    fn follow_contest(&mut self, scene: &Scene, table: &Table) -> Vec<Action> {
+        let goal = self.goal();
+        let Tonight { contest, results, called_in, unseating, .. } = &mut self.tonight;
+        if let Some(scores) = &results.tournament {
+            if scores.is_over() {
+                return vec![Action::Close];
+            }
+            let mut payments = contest.top_ups(scene);
+            if payments.is_empty() {
+                payments = tournament::stakes(scores, scene, table);
+            }
+            return [payments, unseating.follow(scene, table)].concat();
+        }
+        contest.is_cut_short |=
+            called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
+        contest.is_cut_short &= table.is_last_hand;
+        let is_over = contest.is_cut_short || goal.is_some_and(|it| it.left(table.round) == 0);
+        contest.follow_count(scene, table, is_over, results);
+        if is_over { Vec::new() } else { contest.top_ups(scene) }
+    }
+
     fn follow_goal(&mut self, table: &Table) -> Option<Action> {
         // The last roll can be a seven-out only if a point is on. Calling before it then closes the
         // table in time, however fast the next shooter is.
@@ -482,8 +527,12 @@ impl Director {
         }
     }
 
-    fn follow_hold(&mut self, table: &Table, now_ms: u64) -> Option<Action> {
-        let is_deserted = self.is_deserted(table);
+    fn follow_hold(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
+        let now_ms = scene.now_ms;
+        let is_deserted = match self.tournament() {
+            Some(_) => tournament::is_everybody_offline(scene, table),
+            None => self.is_deserted(table),
+        };
         let tonight = &mut self.tonight;
         tonight.is_rest_waived &= is_deserted;
         // A host who calls the last hand wants the night to end.
@@ -519,7 +568,8 @@ impl Director {
     }
 
     fn goal(&self) -> Option<NightGoal> {
-        self.settings.rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
+        let rolls = self.settings.rolls.filter(|_| self.tournament().is_none());
+        rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
     }
 
     fn plan(&self, scene: &Scene) -> NightPlan {
@@ -527,25 +577,15 @@ impl Director {
         let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
         plan.first_round = Some(self.tonight.first_round);
         plan.goal = self.goal().filter(|_| scene.table.is_some());
-        plan.rebuys =
-            self.settings.rebuys.map(|it| RebuyLimit::new(it, scene.buy_in, first_buy_in));
+        plan.tournament = self.tournament().cloned();
+        plan.offline.clone_from(&scene.offline);
+        // Older clients know no tournament, but can be told that there are no re-buys.
+        let rebuys = self.tournament().map(|_| 0).or(self.settings.rebuys);
+        plan.rebuys = rebuys.map(|it| RebuyLimit::new(it, scene.buy_in, first_buy_in));
         plan.hold = self.tonight.hold.clone();
         plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
         plan.breaks_off = scene.breaks_off;
         plan
-    }
-}
-
-impl Member {
-    /// Returns the chips apart from tonight's buy-ins and winnings.
-    pub(super) fn surplus(&self) -> i128 {
-        i128::from(self.chips) - i128::from(self.bought_in) - self.net
-    }
-}
-
-impl Table {
-    fn seated(&self, player: &str) -> Option<&Seat> {
-        self.seats.get(player).filter(|seat| !seat.is_leaving)
     }
 }
 

@@ -4,17 +4,20 @@
 mod announcer;
 mod contest;
 pub(crate) mod decide;
+mod presence;
 pub(super) mod scene;
+mod scorer;
 pub(crate) mod stored;
 #[cfg(test)]
 mod tests;
 mod top_up;
+mod tournament;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
@@ -35,14 +38,16 @@ use tokio::time::sleep;
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
 use self::contest::Lobby;
-use self::decide::{Action, Director, Input, Scene, Settings};
-use self::scene::{Bans, Reading};
+use self::decide::{Action, Director, Input, Settings};
+use self::presence::Presence;
+use self::scene::{Bans, Reading, Scene};
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::game::plan::LOBBY;
 use super::night::{RETRIES, Rematch, execute};
 use super::received::{Scope, Tracker};
 use super::standings;
+use super::unseat::remove_and_readmit;
 use crate::cli::dev::Humans;
 use crate::cli::exit::{cause, sentence};
 use crate::cli::output::aside;
@@ -53,6 +58,14 @@ const TICK_INTERVAL: Duration = Duration::from_secs(1);
 const BLOCK_DELAY: Duration = Duration::from_millis(20);
 /// The maximum number of players' requests that wait. Later ones are dropped.
 const MAX_REQUESTS: usize = 64;
+/// The minimum intervals between changed notices. The chat takes one line in two seconds.
+const SCORES_INTERVAL: Duration = Duration::from_secs(3);
+const OFFLINE_INTERVAL: Duration = Duration::from_secs(6);
+const RECEIVED_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a tournament's table stays open if the chat does not take the final scores.
+const FINAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(6);
+/// The time that those get to reach the players, because a closed table has no chat.
+const DELIVERY_TIME: Duration = Duration::from_millis(400);
 
 /// The [`Director`] of a running node.
 pub(super) struct Driver<'a> {
@@ -70,8 +83,14 @@ pub(super) struct Driver<'a> {
     breaks_off: bool,
     plan_announcer: Announcer,
     breaks_announcer: Announcer,
-    /// For the lobby, equal chips, the contenders and received chips.
-    term_announcers: [Announcer; 4],
+    /// For the lobby, equal chips, the contenders, received chips and who is offline.
+    term_announcers: [Announcer; 5],
+    scores_announcer: Announcer,
+    /// The closed table whose rolls have all been scored.
+    scored_table: Option<u32>,
+    /// The time since which the table has been due to close.
+    close_due_at: Option<Instant>,
+    presence: Presence,
     received: Tracker,
     is_lobby_logged: bool,
     top_ups: TopUpGuard,
@@ -96,11 +115,13 @@ impl<'a> Driver<'a> {
         let mut director = stored.clone();
         director.start(options, reading.context("the node has stopped")?.scene.started_ms);
         let last = stored.results().last().cloned().unwrap_or_default();
+        let had_lobby = stored.lobby() != Lobby::Unused;
         let mut driver = Self {
             running,
             client: client.with_retries(RETRIES),
             humans: humans.clone(),
             rematch,
+            presence: Presence::new(director.pages(), Instant::now()),
             director,
             stored,
             has_storage_failed: false,
@@ -116,9 +137,16 @@ impl<'a> Driver<'a> {
                 Announcer::new(Term::Contenders(None).notice())
                     .after_restart(last.contenders.is_some()),
                 Announcer::new(Term::Received(BTreeMap::new()).notice())
-                    .throttled()
+                    .throttled(RECEIVED_INTERVAL)
                     .after_restart(!last.received.is_empty()),
+                Announcer::new(Term::Offline(BTreeSet::new()).notice())
+                    .throttled(OFFLINE_INTERVAL)
+                    .after_restart(had_lobby),
             ],
+            scores_announcer: Announcer::new(Term::Tournament(None).notice())
+                .throttled(SCORES_INTERVAL),
+            scored_table: None,
+            close_due_at: None,
             received: Tracker::default(),
             is_lobby_logged: false,
             top_ups: TopUpGuard::default(),
@@ -127,6 +155,13 @@ impl<'a> Driver<'a> {
         driver.step(if wants_lobby { Input::LobbyChosen } else { Input::Tick }).await?;
         if wants_lobby && driver.director.lobby() == Lobby::Unused {
             aside("warning: the night continues without a lobby; for a new one, add --new-night");
+        }
+        if options.tournament.is_some()
+            && driver.director.tournament().map(|it| it.come_outs) != options.tournament
+        {
+            aside(
+                "warning: the night continues on its earlier terms; for this tournament, add --new-night",
+            );
         }
         Ok(driver)
     }
@@ -181,6 +216,7 @@ impl<'a> Driver<'a> {
                 return refuse(CauseCode::NO_BOTS, super::bots::NO_LISTENER);
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
+            NightRequest::SetTournament { come_outs } => Input::TournamentChosen(come_outs),
             NightRequest::PlayAgain {} => return self.play_again(false, false).await,
             NightRequest::Rematch { lobby, equal_chips } => {
                 return self.play_again(lobby, equal_chips).await;
@@ -206,6 +242,7 @@ impl<'a> Driver<'a> {
         }
         // Stored first, so that a start after a crash completes the rematch with them.
         self.step(Input::RematchChosen { equal_chips }).await?;
+        let lobby = lobby || self.director.settings().tournament.is_some();
         let started = self.rematch.start(&self.client, &self.bans, lobby).await;
         // A night that has begun takes the choice before it is withdrawn.
         self.step(Input::RematchAttempted).await?;
@@ -232,11 +269,13 @@ impl<'a> Driver<'a> {
             (true, false) => tracing::info!("the night has left the lobby"),
             (false, false) | (true, true) => {}
         }
+        self.humans.set_tournament(state.plan.tournament.clone());
         let has_equal_chips = state.plan.equal_chips.is_some();
         let count = self.director.settings().bots;
         let wanted = Wanted { count, table: self.table, buy_in: scene.buy_in, has_equal_chips };
         self.bots.send_if_modified(|bots| std::mem::replace(bots, wanted) != wanted);
         self.announce(&scene, &state).await;
+        self.close_due_at.take_if(|_| !actions.contains(&Action::Close));
         for action in actions {
             self.perform(action).await;
         }
@@ -248,6 +287,10 @@ impl<'a> Driver<'a> {
         let Reading { mut scene, table, bans } = scene::read(handle, self.humans.bots()).await?;
         self.table = table;
         scene.breaks_off = self.breaks_off;
+        let in_tournament = scene.table.is_some() && self.director.tournament().is_some();
+        let linked = scene::linked(handle, in_tournament);
+        scene.offline = self.presence.update(&scene, &linked, Instant::now());
+        self.score(&scene).await;
         let host = self.running.address().peer.to_string();
         let players = scene.members.iter().filter(|(key, _)| **key != host);
         let surpluses = players.map(|(key, member)| (key.clone(), member.surplus())).collect();
@@ -268,6 +311,17 @@ impl<'a> Driver<'a> {
             member.received = self.received.received(key);
         }
         Some(scene)
+    }
+
+    async fn score(&mut self, scene: &Scene) {
+        let round = scene.table.as_ref().map(|table| table.round);
+        if self.scored_table != Some(self.table)
+            && let Some(tournament) = self.director.tournament_to_score(scene)
+            && scorer::catch_up(&self.client, tournament, self.table, round).await
+            && round.is_none()
+        {
+            self.scored_table = Some(self.table);
+        }
     }
 
     async fn store(&mut self) {
@@ -309,14 +363,17 @@ impl<'a> Driver<'a> {
         if let Some(notice) = self.director.breaks_notice(scene) {
             self.breaks_announcer.announce(handle, self.table, notice, &audience).await;
         }
+        let scores = Term::Tournament(plan.tournament.clone()).notice();
+        self.scores_announcer.announce(handle, self.table, &scores, &audience).await;
         // A node that has missed the start would take a later pause for the lobby.
         let may_seem_lobby = self.director.lobby() != Lobby::Unused
             && (table.is_paused || plan.first_round == Some(table.round));
         let terms = [
             may_seem_lobby.then_some(Term::Lobby(plan.lobby)),
-            plan.equal_chips.map(Term::EqualChips),
+            plan.equal_chips.filter(|_| plan.tournament.is_none()).map(Term::EqualChips),
             Some(Term::Contenders(results.contenders.clone())),
             Some(Term::Received(results.received.clone())),
+            (self.director.lobby() != Lobby::Unused).then(|| Term::Offline(plan.offline.clone())),
         ];
         for (announcer, term) in self.term_announcers.iter_mut().zip(terms) {
             if let Some(term) = term {
@@ -326,9 +383,11 @@ impl<'a> Driver<'a> {
     }
 
     fn announcers(&mut self) -> impl Iterator<Item = &mut Announcer> {
-        self.term_announcers
-            .iter_mut()
-            .chain([&mut self.plan_announcer, &mut self.breaks_announcer])
+        self.term_announcers.iter_mut().chain([
+            &mut self.plan_announcer,
+            &mut self.breaks_announcer,
+            &mut self.scores_announcer,
+        ])
     }
 
     async fn perform(&mut self, action: Action) {
@@ -345,6 +404,23 @@ impl<'a> Driver<'a> {
             Action::Resume => OperationRequest::Resume { table },
             Action::DeclineRebuy(player) => OperationRequest::Decline { player },
             Action::TopUp { player, amount } => OperationRequest::Grant { player, amount },
+            Action::Unseat(player) => {
+                tracing::info!(%player, "freeing the seat of a player who is offline");
+                if let Err(error) = remove_and_readmit(&self.client, table, &player).await {
+                    tracing::debug!(%error, "the seat was not freed");
+                }
+                return;
+            }
+            Action::Readmit(player) => OperationRequest::Readmit { table, player },
+            Action::Close => {
+                let scores = Term::Tournament(self.director.tournament().cloned()).notice();
+                let waited = self.close_due_at.get_or_insert_with(Instant::now).elapsed();
+                if !self.scores_announcer.has_posted(&scores) && waited < FINAL_NOTICE_TIMEOUT {
+                    return;
+                }
+                sleep(DELIVERY_TIME).await;
+                OperationRequest::CloseTable { table }
+            }
         };
         // The state may have changed since the scene. The next step decides again.
         if let Err(error) = execute(&self.client, operation).await {

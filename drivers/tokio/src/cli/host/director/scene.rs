@@ -1,4 +1,4 @@
-//! Reads a [`Scene`] from the host's node.
+//! The director's view of the game, and how it is read from the host's node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,78 @@ use bitcraps_protocol::craps;
 use bitcraps_protocol::identity::PeerId;
 use tokio::sync::oneshot;
 
-use super::decide::{Member, Scene, Seat, Table};
+use super::presence::Linked;
+
+/// The game after one block.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Scene {
+    pub(super) now_ms: u64,
+    pub(super) started_ms: u64,
+    pub(super) buy_in: u64,
+    pub(super) link_buy_in: u64,
+    pub(super) host_chips: u64,
+    /// `None` once it has closed.
+    pub(super) table: Option<Table>,
+    pub(super) members: BTreeMap<String, Member>,
+    pub(super) bots: BTreeSet<String>,
+    /// Whether the setting `breaks` is off.
+    pub(super) breaks_off: bool,
+    /// The players who have lost their connection to the host.
+    pub(super) offline: BTreeSet<String>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Table {
+    pub(super) round: u64,
+    pub(super) has_point: bool,
+    pub(super) is_paused: bool,
+    pub(super) is_last_hand: bool,
+    pub(super) is_closing: bool,
+    pub(super) is_rolling: bool,
+    pub(super) rules: craps::Rules,
+    pub(super) removed: BTreeSet<String>,
+    pub(super) seats: BTreeMap<String, Seat>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Seat {
+    /// Whether the player has left, and only waits for bets to play out.
+    pub(super) is_leaving: bool,
+    pub(super) is_away: bool,
+    pub(super) is_ready: bool,
+    pub(super) has_bets: bool,
+    /// Whether the player's link to the host is a page's; `None` without one.
+    pub(super) is_page: Option<bool>,
+}
+
+/// A member's figures for tonight.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Member {
+    pub(super) takes_part: bool,
+    pub(super) has_bet: bool,
+    pub(super) bought_in: u64,
+    pub(super) wants_rebuy: bool,
+    /// Whether the member is invited, and is neither the host's account nor removed.
+    pub(super) is_player: bool,
+    /// The balance plus the stakes on the table.
+    pub(super) chips: u64,
+    pub(super) net: i128,
+    /// The chips from outside the game, once they are known.
+    pub(super) received: Option<u64>,
+}
+
+impl Member {
+    /// Returns the chips apart from tonight's buy-ins and winnings.
+    pub(super) fn surplus(&self) -> i128 {
+        i128::from(self.chips) - i128::from(self.bought_in) - self.net
+    }
+}
+
+impl Table {
+    pub(super) fn seated(&self, player: &str) -> Option<&Seat> {
+        self.seats.get(player).filter(|seat| !seat.is_leaving)
+    }
+}
 
 /// The keys that are barred from a table or its chat, which a rematch keeps.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +108,13 @@ pub(super) async fn read(handle: &Handle, bots: BTreeSet<String>) -> Option<Read
         let _ = reply.send(of_state(node.state(), node.address().peer, &pages, bots));
     });
     reading.await.ok()?
+}
+
+/// Returns the host's links. Pages send heartbeats only `in_tournament`.
+pub(super) fn linked(handle: &Handle, in_tournament: bool) -> Linked {
+    let links = handle.links();
+    let age = |link| links.heartbeat_age(link).filter(|_| in_tournament);
+    handle.status().peers.iter().map(|it| (it.peer.to_string(), age(it.link))).collect()
 }
 
 fn of_state(
@@ -75,6 +153,7 @@ fn of_state(
         table: table.map(|table| of_table(table, pages)),
         members: members.collect(),
         breaks_off: false,
+        offline: BTreeSet::new(),
         bots,
     };
     let keys =
@@ -89,6 +168,7 @@ fn of_table(table: &craps::Table, pages: &BTreeMap<PeerId, bool>) -> Table {
         let key = PeerId(seat.player.0);
         let seat = Seat {
             is_leaving: seat.leaving,
+            is_ready: seat.ready,
             is_away: table.is_away(seat.player),
             has_bets: bettors.contains(&seat.player),
             is_page: pages.get(&key).copied(),
@@ -101,6 +181,9 @@ fn of_table(table: &craps::Table, pages: &BTreeMap<PeerId, bool>) -> Table {
         is_paused: table.is_paused(),
         is_last_hand: table.is_last_hand(),
         is_closing: table.is_closing(),
+        is_rolling: matches!(table.phase(), craps::Phase::Rolling { .. }),
+        rules: table.rules().clone(),
+        removed: table.removed().iter().map(|it| PeerId(it.0).to_string()).collect(),
         seats: seats.collect(),
     }
 }

@@ -1,15 +1,14 @@
 //! The director against a model of a table, without a node.
 
 mod contest;
+mod tournament;
 
 use bitcraps_host::api::Code;
 use bitcraps_host::api::night::{BREAKS_OFF, BREAKS_ON, HoldKind};
 use proptest::prelude::*;
 
-use super::decide::{
-    Action, BREAK_INTERVAL_MS, BREAK_MS, Director, Input, Member, REST_MS, Scene, Seat, Settings,
-    Table,
-};
+use super::decide::{Action, BREAK_INTERVAL_MS, BREAK_MS, Director, Input, REST_MS, Settings};
+use super::scene::{Member, Scene, Seat, Table};
 use super::stored::{decode, encode};
 
 const FIRST_ROUND: u64 = 7;
@@ -39,7 +38,7 @@ impl Night {
             table: Some(Table { round: FIRST_ROUND, seats, ..Table::default() }),
             members: PLAYERS.map(|name| (name.to_owned(), member)).into(),
             bots: ["bot".to_owned()].into(),
-            breaks_off: false,
+            ..Scene::default()
         };
         let mut night = Self { director: Director::default(), options, scene, is_mid_hand: false };
         night.restart();
@@ -96,6 +95,9 @@ impl Night {
             Action::CallLastHand if !self.is_mid_hand => self.scene.table = None,
             Action::CallLastHand => self.table().is_last_hand = true,
             Action::CancelLastHand => self.table().is_last_hand = false,
+            Action::Close => self.scene.table = None,
+            Action::Unseat(player) => self.table().seats.retain(|key, _| key != player),
+            Action::Readmit(player) => self.table().removed.retain(|key| key != player),
             Action::Pause => self.table().is_paused = true,
             Action::Resume => self.table().is_paused = false,
             Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,

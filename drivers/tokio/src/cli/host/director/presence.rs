@@ -1,0 +1,113 @@
+//! Finds the players who have lost their connection to the host. It reads no clock.
+//!
+//! A player who has never been linked to the host may play through another node, and so is never
+//! offline.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use super::scene::Scene;
+
+/// The age at which a page's heartbeat, which is due every two seconds, is missing.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time without a link or heartbeat after which a player is offline. It allows for a reload.
+const GRACE: Duration = Duration::from_secs(4);
+/// The time that pages get to find a host that has restarted.
+const RESTART_GRACE: Duration = Duration::from_secs(10);
+
+/// The keys that are linked to the host, each with the age of its heartbeat if it sends any.
+pub(super) type Linked = BTreeMap<String, Option<Duration>>;
+
+pub(super) struct Presence {
+    /// The players who have been linked, each with the time from which a missing one is offline.
+    deadlines: BTreeMap<String, Option<Instant>>,
+    /// The seated players in the latest scene, and whether each was ready.
+    seats: BTreeMap<String, bool>,
+}
+
+impl Presence {
+    /// Expects the `pages` that were seated before this start.
+    pub(super) fn new(pages: &BTreeSet<String>, now: Instant) -> Self {
+        let deadlines = pages.iter().map(|key| (key.clone(), Some(now + RESTART_GRACE))).collect();
+        Self { deadlines, seats: BTreeMap::new() }
+    }
+
+    /// Returns tonight's players who are offline.
+    pub(super) fn update(
+        &mut self,
+        scene: &Scene,
+        linked: &Linked,
+        now: Instant,
+    ) -> BTreeSet<String> {
+        let seats = scene.table.iter().flat_map(|table| &table.seats);
+        let seats = seats.filter(|(_, seat)| !seat.is_leaving);
+        let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (key.clone(), seat.is_ready)).collect();
+        let is_due = |deadline: &Option<Instant>| deadline.is_some_and(|at| now >= at);
+        // Whoever sits down or gets ready has a way to the table.
+        self.deadlines.retain(|key, at| !is_due(at) || seats.get(key) <= self.seats.get(key));
+        for key in linked.keys() {
+            self.deadlines.entry(key.clone()).or_default();
+        }
+        self.deadlines.retain(|key, _| {
+            let takes_part = scene.members.get(key).is_some_and(|it| it.takes_part);
+            (takes_part || seats.contains_key(key)) && !scene.bots.contains(key)
+        });
+        self.seats = seats;
+        for (key, deadline) in &mut self.deadlines {
+            let is_present = linked.get(key).is_some_and(|age| *age < Some(HEARTBEAT_TIMEOUT));
+            *deadline = (!is_present).then(|| deadline.unwrap_or(now + GRACE));
+        }
+        self.deadlines.iter().filter(|(_, at)| is_due(at)).map(|(key, _)| key.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::scene::{Seat, Table};
+    use super::*;
+
+    fn scene(anna: Seat) -> Scene {
+        let seats = [("anna".to_owned(), anna)].into();
+        Scene { table: Some(Table { seats, ..Table::default() }), ..Scene::default() }
+    }
+
+    /// Returns the first second in which Anna is offline, given her link in each second.
+    fn offline_at(pages: &[String], link: impl Fn(u64) -> Linked) -> Option<u64> {
+        let start = Instant::now();
+        let mut presence = Presence::new(&pages.iter().cloned().collect(), start);
+        (0..60).find(|second| {
+            let now = start + Duration::from_secs(*second);
+            !presence.update(&scene(Seat::default()), &link(*second), now).is_empty()
+        })
+    }
+
+    fn link(is_open: bool, age: Option<u64>) -> Linked {
+        is_open.then(|| ("anna".to_owned(), age.map(Duration::from_secs))).into_iter().collect()
+    }
+
+    #[test]
+    fn closed_and_frozen_pages_are_offline_within_seconds() {
+        assert_eq!(offline_at(&[], |second| link(second == 0, None)), Some(5));
+        assert_eq!(offline_at(&[], |second| link(true, Some(second))), Some(7));
+        assert_eq!(offline_at(&["anna".into()], |_| link(false, None)), Some(10));
+    }
+
+    #[test]
+    fn reloads_programs_and_players_behind_other_nodes_are_not_offline() {
+        assert_eq!(offline_at(&[], |second| link(second % 4 == 0, Some(0))), None);
+        assert_eq!(offline_at(&[], |_| link(true, None)), None);
+        assert_eq!(offline_at(&[], |_| link(false, None)), None);
+    }
+
+    #[test]
+    fn player_who_acts_without_a_link_is_no_longer_offline() {
+        let start = Instant::now();
+        let mut presence = Presence::new(&["anna".to_owned()].into(), start);
+        let counts =
+            [(0, false), (20, false), (21, true), (60, false)].map(|(second, is_ready)| {
+                let scene = scene(Seat { is_ready, ..Seat::default() });
+                presence.update(&scene, &Linked::new(), start + Duration::from_secs(second)).len()
+            });
+        assert_eq!(counts, [0, 1, 0, 0]);
+    }
+}

@@ -1,0 +1,104 @@
+use bitcraps_host::api::night::{Score, Tournament};
+
+use super::*;
+
+impl Night {
+    /// Returns a tournament with two come-outs per round, just after its start.
+    fn tournament() -> Self {
+        let mut night = Self::new(Settings { tournament: Some(2), ..Settings::default() });
+        for member in night.scene.members.values_mut() {
+            (member.is_player, member.chips) = (true, 500);
+        }
+        assert!(night.director.state(&night.scene).plan.lobby);
+        assert_eq!(night.send(Input::StartChosen), [Action::Resume]);
+        night
+    }
+
+    /// Skips to a later come-out.
+    fn play(&mut self, come_outs: u32) -> &mut Tournament {
+        self.table().round += 1;
+        let round = self.table().round;
+        let tournament = self.director.tournament_to_score(&self.scene).unwrap();
+        (tournament.played, tournament.next_roll) = (come_outs, Some(round));
+        tournament
+    }
+
+    fn lose_links(&mut self, players: &[&str]) -> Vec<Action> {
+        self.scene.offline = players.iter().map(|&name| name.into()).collect();
+        self.tick()
+    }
+}
+
+#[test]
+fn seat_of_an_offline_player_is_freed_only_in_a_tournament_and_between_rolls() {
+    assert_eq!(Night::new(Settings::default()).lose_links(&["anna"]), NOTHING);
+    let mut night = Night::tournament();
+    night.table().is_rolling = true;
+    assert_eq!(night.lose_links(&["anna"]), NOTHING);
+    night.table().is_rolling = false;
+    assert_eq!(night.tick(), [Action::Unseat("anna".into())]);
+    night.table().removed.insert("anna".into());
+    assert_eq!(night.tick(), NOTHING, "a later ban stays");
+}
+
+#[test]
+fn crash_between_removal_and_readmission_bars_nobody() {
+    let mut night = Night::tournament();
+    night.scene.offline.insert("anna".into());
+    night.director.handle(&night.scene, Input::Tick).unwrap();
+    night.table().seats.remove("anna");
+    night.table().removed.insert("anna".into());
+    night.restart();
+    assert_eq!(night.tick(), [Action::Readmit("anna".into())]);
+}
+
+#[test]
+fn table_rests_while_only_bots_are_connected() {
+    let mut night = Night::tournament();
+    night.seat("bot");
+    assert_eq!(night.lose_links(&PLAYERS), [Action::Pause]);
+    assert_eq!(night.hold(), Some(HoldKind::Rest));
+    assert_eq!(night.lose_links(&["ben"]), [Action::Resume, Action::Unseat("ben".into())]);
+}
+
+#[test]
+fn broke_player_gets_each_stake_but_giving_chips_away_earns_no_more() {
+    let mut night = Night::tournament();
+    let mut rich = Score::default();
+    rich.score = 500;
+    night.play(2).scores = [("anna".into(), Score::default()), ("ben".into(), rich)].into();
+    night.member("ben").chips = 0;
+    let top_up = |amount| vec![Action::TopUp { player: "anna".into(), amount }];
+    for expected in [top_up(25), top_up(20), Vec::new()] {
+        night.member("anna").chips = 0;
+        assert_eq!(night.tick(), expected);
+    }
+    night.member("anna").wants_rebuy = true;
+    assert_eq!(night.tick(), [Action::DeclineRebuy("anna".into())]);
+}
+
+#[test]
+fn terms_are_fixed_by_the_first_roll_and_the_last_come_out_closes_the_table() {
+    let mut night = Night::tournament();
+    night.play(5);
+    for input in [Input::TournamentChosen(None), Input::GoalChosen(Some(9))] {
+        assert_eq!(night.director.handle(&night.scene, input).unwrap_err().code, Code::Refused);
+    }
+    night.options = Settings::default();
+    night.restart();
+    assert_eq!(night.tick(), NOTHING);
+    night.play(6);
+    assert_eq!(night.tick(), [Action::Close]);
+    night.send(Input::TournamentChosen(None));
+    assert!(night.director.tournament().unwrap().is_over());
+}
+
+#[test]
+fn restore_that_undoes_a_roll_starts_the_scores_again() {
+    let mut night = Night::tournament();
+    let fresh = night.director.tournament().cloned();
+    night.play(1);
+    night.play(2);
+    night.table().round -= 1;
+    assert_eq!(night.director.tournament_to_score(&night.scene).cloned(), fresh);
+}

@@ -1,0 +1,88 @@
+//! A tournament with real processes. Its score and the host's decisions have unit tests.
+
+use bitcraps_host::api::{GameView, OperationRequest};
+use serde_json::{Value, json};
+
+use crate::cli::{answer, fails};
+use crate::cluster::{free_place, until};
+use crate::contest::{arguments, game_when, start};
+use crate::night::Terminal;
+
+/// Bets `stake` on the pass line, and rolls until that is decided.
+async fn play_come_out(player: &Terminal, stake: u64) {
+    let table = 1;
+    let round = player.client.table(table).await.unwrap().round;
+    let bet = OperationRequest::Bet { table, round, bet: "pass".into(), amount: stake };
+    player.client.execute(bet, |_| {}).await.unwrap();
+    until("the line bet is decided", async || {
+        let Ok(now) = player.client.table(table).await else { return Some(()) };
+        if now.round > round && now.point.is_none() {
+            return Some(());
+        }
+        let roll = OperationRequest::Roll { table, round: now.round };
+        drop(player.client.execute(roll, |_| {}).await);
+        None
+    })
+    .await;
+}
+
+/// Returns each scored player's name, place, missed stakes, and score apart from the net result.
+fn scored(standings: &Value) -> Vec<Value> {
+    let rows = standings["players"].as_array().unwrap().iter().filter_map(|row| {
+        let rest = row["score"].as_i64()? - row["net"].as_i64()?;
+        Some(json!([row["player"]["called"], row["place"], row["missed"], rest]))
+    });
+    let mut rows: Vec<_> = rows.collect();
+    rows.sort_by_key(Value::to_string);
+    rows
+}
+
+#[tokio::test]
+async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_crash() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1");
+    let mut host = start(directory, &arguments);
+    let (link, own) = (host.link().await, host.key().await);
+    let names = ["gone", "anna", "idle"];
+    let [mut gone, anna, mut idle] =
+        names.map(|name| Terminal::join(directory, name, &link, &["--light"]));
+    for guest in [&gone, &anna, &idle] {
+        guest.prints("your name is").await;
+        guest.runs(&["sit", "1"]).await;
+    }
+    gone.process.kill().await.unwrap();
+    let is_one_offline =
+        |game: &GameView| game.plan.as_ref().is_some_and(|it| it.offline.len() == 1);
+    assert!(game_when(&anna, &own, is_one_offline).await.is_in_lobby());
+    assert!(fails(&host.home, &["game", "goal", "5"]).await.contains("three rounds"));
+    host.runs(&["game", "start"]).await;
+    anna.catches_up_with(&host).await;
+    play_come_out(&anna, 10).await;
+    idle.process.kill().await.unwrap();
+    until("only Anna is seated", async || {
+        (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
+    })
+    .await;
+
+    host.process.kill().await.unwrap();
+    let mut host = start(directory, &arguments);
+    host.link().await;
+    game_when(&anna, &own, |game| game.removed.is_empty()).await;
+    play_come_out(&anna, 20).await;
+    play_come_out(&anna, 50).await;
+    let expected = [json!(["anna", 1, 5, 495]), json!(["idle", null, 85, 415])];
+    for node in [&host, &anna] {
+        let game = game_when(node, &own, |game| game.round.is_none()).await;
+        assert_eq!(scored(&json!(game.tonight)), expected);
+    }
+
+    host.runs(&["game", "again"]).await;
+    let next = game_when(&host, &own, GameView::is_in_lobby).await;
+    assert_eq!(next.tournament().map(|it| (it.played, it.scores.len())), Some((0, 0)));
+    host.types("quit").await;
+    assert!(host.process.wait().await.unwrap().success());
+    let stored = answer(&host.home, &["--json", "standings", "--night", "1"]).await;
+    let stored: Value = serde_json::from_str(&stored).unwrap();
+    assert_eq!(scored(&stored["tonight"]), expected);
+}
