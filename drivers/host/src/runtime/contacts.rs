@@ -31,6 +31,8 @@ pub(crate) struct Contacts(Mutex<Known>);
 struct Known {
     /// The endpoints suggested to the node, each with its current failure.
     wanted: BTreeMap<Endpoint, Option<Trouble>>,
+    /// For `wanted` endpoints, the transport's explanation of a link that is about to end.
+    wrong_protocols: BTreeMap<Endpoint, &'static str>,
     /// The endpoints that come from a ticket or an earlier run.
     remembered: BTreeSet<Endpoint>,
     /// The node last known at each of the `wanted` endpoints.
@@ -139,9 +141,19 @@ impl Contacts {
         }
     }
 
+    /// Records that an endpoint speaks another protocol. `reason` replaces that of the next failure,
+    /// for which the node only sees the link go down.
+    pub(crate) fn wrong_protocol(&self, endpoint: &Endpoint, reason: &'static str) {
+        let mut known = lock(&self.0);
+        if known.wanted.contains_key(endpoint) {
+            known.wrong_protocols.insert(endpoint.clone(), reason);
+        }
+    }
+
     /// Records a connection failure. Warns once per outage.
     pub(crate) fn fails(&self, endpoint: &Endpoint, reason: &str) {
         let mut known = lock(&self.0);
+        let reason = known.wrong_protocols.remove(endpoint).unwrap_or(reason);
         let Some(trouble) = known.wanted.get_mut(endpoint) else { return };
         let now = unix_ms();
         let trouble = trouble.get_or_insert_with(|| Trouble {
@@ -163,7 +175,9 @@ impl Contacts {
 
     /// Clears the failure of an endpoint that was reached or is this node itself.
     pub(crate) fn reaches(&self, endpoint: &Endpoint) {
-        if let Some(trouble) = lock(&self.0).wanted.get_mut(endpoint) {
+        let mut known = lock(&self.0);
+        known.wrong_protocols.remove(endpoint);
+        if let Some(trouble) = known.wanted.get_mut(endpoint) {
             *trouble = None;
         }
     }

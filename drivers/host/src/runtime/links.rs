@@ -89,6 +89,11 @@ impl Links {
         self.dial_failed(endpoint);
     }
 
+    /// Reports that `endpoint` speaks another protocol, before its link goes down.
+    pub(crate) fn wrong_protocol(&self, endpoint: &Endpoint, reason: &'static str) {
+        self.inbox.contacts.wrong_protocol(endpoint, reason);
+    }
+
     /// Suggests `endpoint` as a peer to dial. Ignored if the host is overloaded.
     pub fn discovered(&self, endpoint: Endpoint) {
         self.inbox.contacts.want(&endpoint);

@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use bitcraps_host::net::tcp::{
     Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, RateLimiter, Sink, frame, prepare,
+    report_wrong_protocol,
 };
 use bitcraps_host::{LinkInbound, LinkOutbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
@@ -36,7 +37,7 @@ pub(super) async fn serve(
         let _ = credit.try_send(());
     };
     let mtu = u32::try_from(FRAME_BYTES).expect("a frame's length is a u32");
-    let inbound = links.open(LinkKind::Stream, mtu, direction, endpoint, sink, on_credit);
+    let inbound = links.open(LinkKind::Stream, mtu, direction, endpoint.clone(), sink, on_credit);
     let result = match prepare(&stream) {
         Err(error) => Err(error),
         Ok(()) => {
@@ -49,6 +50,9 @@ pub(super) async fn serve(
             or(receiving, or(sending, expired)).await
         }
     };
+    if let Err(error) = &result {
+        report_wrong_protocol(links, &endpoint, error);
+    }
     let lived = began.elapsed();
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "connection ended");
 }

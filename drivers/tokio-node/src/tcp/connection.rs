@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use bitcraps_host::net::tcp::{
     Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, RateLimiter, Sink, frame, prepare,
+    report_wrong_protocol,
 };
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
@@ -50,13 +51,16 @@ pub(crate) async fn serve_halves(
     let on_credit = credit.clone();
     let mtu = u32::try_from(FRAME_BYTES).expect("a frame's length is a u32");
     let on_credit = move || on_credit.notify_one();
-    let inbound = links.open(LinkKind::Stream, mtu, direction, endpoint, sink, on_credit);
+    let inbound = links.open(LinkKind::Stream, mtu, direction, endpoint.clone(), sink, on_credit);
     let result = tokio::select! {
         result = receive(reader, &inbound, &credit, &limits.receiving) => result,
         result = send(writer, frames, &inbound, limits) => result,
         error = watch(&inbound) => Err(error),
         () = sleep(limits.lifetime(direction)) => Ok(()),
     };
+    if let Err(error) = &result {
+        report_wrong_protocol(links, &endpoint, error);
+    }
     let lived = began.elapsed();
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "connection ended");
 }

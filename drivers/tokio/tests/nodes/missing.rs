@@ -92,6 +92,24 @@ async fn unreachable_peers_are_reported_and_remembered() {
     }
 }
 
+#[tokio::test]
+async fn http_port_given_as_a_peer_is_named() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path().join("node");
+    let card = answer(&home, &["key", "card"]).await;
+    answer(&home, &["network", "new", "--validator", &card]).await;
+    let page = free_place();
+    let arguments = ["node", "--listen", "off", "--lan", "off", "--web", &page, "--peers", &page];
+    let mut node =
+        command(&home, &arguments).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    until("the status names the protocol", async || {
+        let status = command(&home, &["status"]).output().await.unwrap().stdout;
+        String::from_utf8_lossy(&status).contains("it serves HTTP").then_some(())
+    })
+    .await;
+    node.kill().await.unwrap();
+}
+
 /// A peer that comes back and connects by itself is no longer called unreachable.
 #[tokio::test]
 async fn inbound_reconnect_clears_the_unreachable_status() {

@@ -38,8 +38,8 @@ pub fn put(outgoing: &mut Vec<u8>, frame: &[u8]) {
 }
 
 impl From<BadLength> for io::Error {
-    fn from(BadLength(length): BadLength) -> Self {
-        Self::new(io::ErrorKind::InvalidData, format!("invalid frame length: {length} bytes"))
+    fn from(error: BadLength) -> Self {
+        Self::new(io::ErrorKind::InvalidData, error)
     }
 }
 

@@ -24,7 +24,7 @@ use std::os::windows::io::AsSocket as AsFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bitcraps_protocol::event::{CloseReason, Direction};
+use bitcraps_protocol::event::{CloseReason, Direction, Endpoint};
 use bitcraps_protocol::mesh;
 use bytes::Bytes;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -39,8 +39,8 @@ pub use self::listen_wait::wait_for_addresses;
 pub use self::race::{HEAD_START, race};
 pub use self::rate_limit::RateLimiter;
 use crate::config::Settings;
-use crate::runtime::LinkSink;
 pub use crate::runtime::endpoint::{TRANSPORT, endpoint_of, peer_of};
+use crate::runtime::{LinkSink, Links};
 use crate::sys::open_files;
 
 /// The interval for suggesting the configured peers again, in case the node was overloaded.
@@ -214,6 +214,21 @@ fn unreachable_on(os: &str, error: &io::Error) -> String {
         io::ErrorKind::ConnectionRefused => "connection refused: no node is listening there".into(),
         _ => error.to_string(),
     }
+}
+
+/// Reports an `endpoint` whose connection ended with `error` because it does not send frames. Call
+/// it before the link is dropped.
+#[doc(hidden)]
+pub fn report_wrong_protocol(links: &Links, endpoint: &Endpoint, error: &io::Error) {
+    let Some(length) = error.get_ref().and_then(|it| it.downcast_ref::<frame::BadLength>()) else {
+        return;
+    };
+    let reason = if length.0.to_be_bytes() == *b"HTTP" {
+        "it serves HTTP, such as a game's page: use the node's port for peers, 7711 by default"
+    } else {
+        "it speaks another protocol: use the node's port for peers, 7711 by default"
+    };
+    links.wrong_protocol(endpoint, reason);
 }
 
 /// Frames that are sent in one write.
