@@ -5,7 +5,8 @@
 //! number of threads.
 //!
 //! The player never runs out of chips, which keeps hands comparable. The simulation separately
-//! counts the sessions in which a given bankroll would not have covered all bets.
+//! counts the sessions in which a given bankroll would not have covered all bets, and those that
+//! reached the win goal within that bankroll.
 
 mod player;
 mod report;
@@ -170,6 +171,7 @@ impl Tally {
         self.ruined += other.ruined;
         self.stops.stop_loss += other.stops.stop_loss;
         self.stops.win_goal += other.stops.win_goal;
+        self.stops.win_goal_before_ruin += other.stops.win_goal_before_ruin;
         self.is_edge_unknown |= other.is_edge_unknown;
         self.notes.add(other.notes);
     }
@@ -220,6 +222,30 @@ mod tests {
         assert!(
             bad.to_string().starts_with("line 2: place:6 10: the stake must be a multiple of 6")
         );
+    }
+
+    #[test]
+    fn chance_of_the_goal_before_ruin_matches_the_gamblers_ruin_formula() {
+        // The pass line loses 251 times for every 244 wins.
+        let ratio: f64 = 251.0 / 244.0;
+        for (stakes, goal) in [(1_u8, 2_u8), (3, 1)] {
+            let exact =
+                (1.0 - ratio.powi(stakes.into())) / (1.0 - ratio.powi((stakes + goal).into()));
+            let plan =
+                Plan { bankroll: Chips(u64::from(stakes) * 10), session: 20, ..plan(80_000, 2) };
+            let report = report(&format!("pass 10\nwin goal {}", goal * 10), &plan);
+            let Interval { low, high, .. } = report.goal_before_ruin_percent.unwrap();
+            assert!((low..=high).contains(&(exact * 100.0)), "{low} to {high} %, not {exact}");
+            let unlimited = report.stops.unwrap().win_goal as f64 / report.sessions as f64;
+            assert!(unlimited * 100.0 > high, "ruined sessions play on, and some reach the goal");
+        }
+    }
+
+    #[test]
+    fn chance_of_the_goal_needs_a_goal_and_a_complete_session() {
+        for (strategy, hands) in [("pass 10\nstop-loss 50", 50), ("pass 10\nwin goal 50", 49)] {
+            assert_eq!(report(strategy, &plan(hands, 1)).goal_before_ruin_percent, None);
+        }
     }
 
     #[test]

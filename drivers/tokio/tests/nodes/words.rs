@@ -191,6 +191,24 @@ fn an_ambiguous_stake_is_played_with_a_warning() {
 }
 
 #[test]
+fn a_bankroll_below_the_first_bet_never_reaches_the_goal() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("strategy");
+    std::fs::write(&path, "pass 10\nwin goal 10").unwrap();
+    let simulate = |flags: &str| {
+        let mut arguments = vec!["hand", "simulate", path.to_str().unwrap()];
+        arguments.extend("--hands 500 --seed 1 --bankroll 9".split(' '));
+        arguments.extend(flags.split_whitespace());
+        answer(directory.path(), &arguments)
+    };
+    assert!(simulate("").contains(" 0.0 % of sessions reached the win goal before going broke"));
+    let report: Value = serde_json::from_str(&simulate("--json")).unwrap();
+    assert_eq!(report["goal_before_ruin_percent"]["value"], json!(0.0));
+    assert_eq!(report["stops"]["win_goal_before_ruin"], 0);
+    assert!(report["stops"]["win_goal"].as_u64() > Some(0));
+}
+
+#[test]
 fn commands_default_to_the_table_of_the_seat_or_the_only_one() {
     let directory = tempfile::tempdir().unwrap();
     let (home, _) = one_validator(directory.path());

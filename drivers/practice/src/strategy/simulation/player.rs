@@ -97,10 +97,14 @@ impl<'a> Player<'a> {
         if hands == self.plan.session {
             let spent = u128::from(Hand::MAX_BANKROLL.0) - least;
             let stop = bettor.as_ref().and_then(Bettor::stop);
+            // Nothing is bet after a stop, so ruin can only precede it.
+            let is_ruined = spent > u128::from(self.plan.bankroll.0);
             self.tally.sessions += 1;
-            self.tally.ruined += u64::from(spent > u128::from(self.plan.bankroll.0));
+            self.tally.ruined += u64::from(is_ruined);
             self.tally.stops.stop_loss += u64::from(stop == Some(Stop::Loss));
             self.tally.stops.win_goal += u64::from(stop == Some(Stop::Win));
+            self.tally.stops.win_goal_before_ruin +=
+                u64::from(stop == Some(Stop::Win) && !is_ruined);
         }
         if let Some(bettor) = bettor {
             self.tally.notes.add(bettor.notes);

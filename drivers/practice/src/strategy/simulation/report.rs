@@ -56,6 +56,9 @@ pub struct Report {
     pub ruined: u64,
     /// The risk of ruin, in percent; `None` without a complete session.
     pub ruin_percent: Option<Interval>,
+    /// The chance of reaching the win goal before ruin, the stop-loss or the end of the session, in
+    /// percent; `None` without a win goal or a complete session.
+    pub goal_before_ruin_percent: Option<Interval>,
     /// The number of hands by net result.
     pub results: BTreeMap<i64, u64>,
     /// The complete sessions that stopped early; `None` without a stop-loss or win goal.
@@ -70,8 +73,10 @@ pub struct Report {
 pub struct Stops {
     /// The sessions that reached the stop-loss.
     pub stop_loss: u64,
-    /// The sessions that reached the win goal.
+    /// The sessions that reached the win goal, with unlimited chips.
     pub win_goal: u64,
+    /// Those of them in which the bankroll covered all bets.
+    pub win_goal_before_ruin: u64,
 }
 
 /// An estimate with its 95 % confidence interval.
@@ -160,6 +165,9 @@ impl Report {
             sessions: tally.sessions,
             ruined: tally.ruined,
             ruin_percent: Interval::percent(tally.ruined, tally.sessions),
+            goal_before_ruin_percent: strategy
+                .win_goal
+                .and_then(|_| Interval::percent(tally.stops.win_goal_before_ruin, tally.sessions)),
             results: tally.nets.clone(),
             stops: strategy.has_stops().then_some(tally.stops),
             warnings: tally.notes.warnings(strategy, rules),

@@ -116,7 +116,7 @@ pub(crate) struct HandSimulate {
     /// Number of hands; each ends when the shooter sevens out
     #[arg(long, value_name = "N", default_value = "1,000,000", value_parser = chips)]
     pub(crate) hands: u64,
-    /// Chips at the start of each session
+    /// Chips at the start of each session, for the chances of ruin and of the win goal
     #[arg(long, value_name = "CHIPS", default_value = "500", value_parser = chips)]
     pub(crate) bankroll: u64,
     /// Number of hands per session

@@ -167,10 +167,17 @@ fn words(report: &Report) -> String {
             quantity(report.bankroll, "chip")
         ));
     }
+    if let Some(goal) = &report.goal_before_ruin_percent {
+        lines.push(format!(
+            "goal      {:.1} % of sessions reached the win goal before going broke",
+            goal.value
+        ));
+    }
     if let Some(stops) = report.stops.filter(|_| report.sessions > 0) {
         let percent = |count: u64| count as f64 * 100.0 / report.sessions as f64;
         lines.push(format!(
-            "stops     {:.1} % of sessions reached the win goal, {:.1} % the stop-loss",
+            "stops     {:.1} % of sessions reached the win goal, {:.1} % the stop-loss, with \
+             unlimited chips",
             percent(stops.win_goal),
             percent(stops.stop_loss)
         ));
