@@ -65,7 +65,19 @@ class App {
     const ends = [from, Math.min(to, run.data.end)].map((at) => formatTime(at, Math.max(1, span / 100)));
     byId('range').textContent = ends.join(' – ');
     Object.assign(canvas.dataset, { from, to, firstRow, visibleRows });
-    showList(run, items, this.cursor(), selected, (item) => this.select(item));
+    if (this.isOverview()) {
+      showList(run, run.mainEvents, 0, null, (item) => this.zoomTo(item));
+      byId('position').textContent = 'Main events';
+    } else {
+      showList(run, items, this.cursor(), selected, (item) => this.select(item));
+    }
+  }
+
+  /** Returns whether the list shows only the main events: nothing is selected, filtered or zoomed. */
+  isOverview() {
+    const { run, items, selected, viewport } = this;
+    const isWhole = items.length === run.items.length && viewport.span >= run.data.end;
+    return isWhole && selected === null && run.mainEvents.length > 0;
   }
 
   /** Applies the legend's check boxes, the selected node and the search text. */

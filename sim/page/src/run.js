@@ -47,6 +47,9 @@ export class Run {
     this.items.sort((one, other) => one.at - other.at);
     this.samples = sampleItems(data);
     this.firstRolls = data.rolls.map(([at, node, dice]) => eventItem('rolled', at, node, `Dice ${dice.join(' and ')}`));
+    const incidents = this.items.filter((it) => ['fault', 'accusation'].includes(it.kind) || it === this.violation);
+    /** What the list shows for the whole run. */
+    this.mainEvents = [...incidents, ...this.firstRolls].sort((one, other) => one.at - other.at);
   }
 
   /** @param {number} node */

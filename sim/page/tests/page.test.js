@@ -88,8 +88,12 @@ test('the page opens with links to its faults, accusations and rolls', async (t)
   assert.deepEqual(await row(0).allInnerTexts(), ['1.000 s node 2: Crash', '1.200 s node 2: Restart']);
   assert.match(await row(2).first().innerText(), / s Dice [1-6] and [1-6]$/);
   const whole = await drawn(page);
+  const listed = await page.locator('#list li').allInnerTexts();
+  const kinds = listed.map((it) => it.match(/Crash|Restart|Faults end|proves|Dice/)?.[0] ?? it);
+  assert.deepEqual(new Set(kinds), new Set(['Crash', 'Restart', 'Faults end', 'proves', 'Dice']));
   await row(1).click();
   assert.ok((await drawn(page)).span < whole.span / 10);
+  assert.match(await page.innerText('#position'), /^[\d,]+ of [\d,]+$/);
   assert.match(await page.innerText('#details h2'), new RegExp(`^proves that ${accused} `));
 });
 
