@@ -1,8 +1,12 @@
-//! The zones of link-local peers, and warnings about address patterns that cannot match.
+//! The zones of link-local peers, and warnings about patterns that cannot match.
 
-use std::net::{Ipv6Addr, SocketAddr, SocketAddrV6};
+use std::cmp::Ordering;
+use std::net::{Ipv6Addr, SocketAddrV6};
 
 use super::{AddressRange, Settings};
+
+/// The number of hexadecimal digits in a key.
+const KEY_DIGITS: usize = 64;
 
 /// Parses a link-local peer, such as `[fe80::1%eth0]:7711`, into its address and optional zone.
 pub(crate) fn link_local(peer: &str) -> Option<(SocketAddrV6, Option<&str>)> {
@@ -21,31 +25,73 @@ pub(crate) fn without_zone(peer: &str) -> String {
     link_local(peer).map_or_else(|| peer.to_owned(), |(address, _)| address.to_string())
 }
 
-/// Examines the address patterns of `allow` and `deny`.
+/// Examines the patterns of `allow` and `deny`.
 pub(super) fn warnings(config: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     for (name, patterns) in [("allow", &config.allow), ("deny", &config.deny)] {
         for pattern in patterns.value.iter().map(ToString::to_string) {
-            if let Some(advice) = pattern.strip_prefix("address:").and_then(correction) {
-                let source = &patterns.source;
-                warnings.push(format!(
-                    "{name}: {pattern:?} matches no incoming TCP connection; {advice} ({source})"
-                ));
+            if let Some(problem) = problem(&pattern) {
+                warnings.push(format!("{name}: {pattern:?} {problem} ({})", patterns.source));
             }
         }
     }
     warnings
 }
 
-/// Returns advice for a pattern that looks like an IP address or a range, but is neither.
+/// Says why a pattern cannot match, and what to write instead.
+fn problem(pattern: &str) -> Option<String> {
+    if let Some(key) = pattern.strip_prefix("peer:") {
+        let digits = key.bytes().filter(u8::is_ascii_hexdigit).count();
+        let advice = match digits.cmp(&KEY_DIGITS) {
+            Ordering::Less if !key.contains('*') => {
+                format!("write the whole key, or \"{pattern}*\" for all that start like this")
+            }
+            Ordering::Less | Ordering::Equal => return None,
+            Ordering::Greater => "write one key per pattern".into(),
+        };
+        return Some(format!("matches nobody, because a key has {KEY_DIGITS} digits; {advice}"));
+    }
+    let host = pattern.strip_prefix("address:")?;
+    let bare = bare_host(host);
+    let advice = match correction(bare) {
+        Some(advice) => advice.into(),
+        None if bare == host => return None,
+        None => format!("write \"address:{bare}\""),
+    };
+    Some(format!("matches no incoming TCP connection; {advice}"))
+}
+
+/// Removes what surrounds a host: spaces, quotes or the rest of a URL.
+fn bare_host(text: &str) -> &str {
+    let text = text.trim_matches(|symbol| !is_host_symbol(symbol));
+    let Some((_, rest)) = text.split_once("://") else { return text };
+    rest.split_once('/').map_or(rest, |(host, _)| host)
+}
+
+fn is_host_symbol(symbol: char) -> bool {
+    symbol.is_alphanumeric() || "*.-_:/%[]".contains(symbol)
+}
+
+/// Returns advice for a pattern that is no IP address, range or name.
 fn correction(host: &str) -> Option<&'static str> {
-    if host.parse::<SocketAddr>().is_ok() || host.contains("]:") {
+    if !host.chars().all(is_host_symbol) {
+        return Some(
+            "write one address per pattern, such as \"address:10.0.0.1\" or \"address:10.*\"",
+        );
+    }
+    let has_port = host.split_once(':').is_some_and(|(name, port)| {
+        (name.contains('.') || name == "localhost") && (port == "*" || port.parse::<u16>().is_ok())
+    });
+    if has_port || host.contains("]:") {
         return Some("omit the port");
     }
     if let Some((_, zone)) = host.split_once('%') {
         return zone.contains(char::is_alphabetic).then_some("omit the zone, or use its number");
     }
     let is_numeric = |text: &str| text.chars().all(|it| it.is_ascii_digit() || ".-*".contains(it));
+    if host.ends_with(".x") && is_numeric(host.trim_end_matches(".x")) {
+        return Some("write * for any number, as in \"address:10.0.*\"");
+    }
     let is_meant_as_ip = match host.split_once('/') {
         Some((address, _)) => is_numeric(address) || address.contains(':'),
         None => is_numeric(host) && !host.contains('*'),
@@ -65,6 +111,26 @@ mod tests {
         }
         for peer in ["[fe80::1%]:7", "[fe80::1%a b]:7", "[fe80::1%a]:0", "[fd00::1%a]:7", "a:7"] {
             assert_eq!(link_local(peer), None, "{peer}");
+        }
+    }
+
+    #[test]
+    fn mistaken_pattern_gets_the_right_form() {
+        let whole = format!("peer:{}", bitcraps_protocol::identity::PeerId([1; 32]));
+        for pattern in [whole.as_str(), "peer:1f*", "peer:*", "address:[::1]", "address:AA:BB:*"] {
+            assert_eq!(problem(pattern), None, "{pattern}");
+        }
+        for (pattern, advice) in [
+            ("peer:1f0c", "\"peer:1f0c*\""),
+            (format!("{whole}0*").as_str(), "one key per pattern"),
+            ("address: 127.0.0.1", "write \"address:127.0.0.1\""),
+            ("address:'10.*'", "write \"address:10.*\""),
+            ("address:http://a.example/b", "write \"address:a.example\""),
+            ("address:10.0.0.1 10.0.0.2", "one address per pattern"),
+            ("address:a.example:7711", "omit the port"),
+            ("address:10.0.x.x", "write * for any number"),
+        ] {
+            assert!(problem(pattern).is_some_and(|it| it.contains(advice)), "{pattern}");
         }
     }
 

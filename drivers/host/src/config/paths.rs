@@ -11,13 +11,18 @@ use super::{OFF, Security, Settings, Source};
 const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
 /// Their opposites, which do not say where.
 const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
+/// Plain and typographic quotation marks.
+const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
 impl Settings {
     /// Returns the backup target for further checks, if it is a directory.
     #[doc(hidden)]
     pub fn backup_location(&self) -> Option<Location> {
-        let is_stored = matches!(self.backup.source, Source::File(_) | Source::Environment);
-        Location::new(self.backup.value.as_ref()?, is_stored, &self.data_dir.value)
+        let (path, source) = (self.backup.value.as_ref()?, &self.backup.source);
+        // The advice to store the full path would keep any stray quotes.
+        let is_stored = matches!(source, Source::File(_) | Source::Environment)
+            && stray_characters("backup", path, source).is_none();
+        Location::new(path, is_stored, &self.data_dir.value)
     }
 
     /// Returns whether `backup` is turned off, and not merely unset.
@@ -71,8 +76,14 @@ fn switch_warning(config: &Settings) -> Option<String> {
 /// Examines the text of every path. The [`Location`] of `backup` finds its other mistakes.
 pub(super) fn warnings(config: &Settings) -> Vec<String> {
     let mut warnings = Vec::from_iter(switch_warning(config));
+    let backup = config.backup.value.as_deref();
+    warnings
+        .extend(backup.and_then(|path| stray_characters("backup", path, &config.backup.source)));
     let mut check = |name: &str, path: &str, source: &Source, must_be_full: bool| {
-        if let Some(it) = Mistake::find(path).filter(|it| must_be_full || *it != Mistake::Relative)
+        if let Some(warning) = stray_characters(name, path, source) {
+            warnings.push(warning);
+        } else if let Some(it) =
+            Mistake::find(path).filter(|it| must_be_full || *it != Mistake::Relative)
         {
             warnings.push(format!("{name}: {path:?} {}; {} ({source})", it.reason(), it.advice()));
         }
@@ -90,6 +101,26 @@ pub(super) fn warnings(config: &Settings) -> Vec<String> {
         check(&format!("plugin {}: run", plugin.name), program, &plugins.source, false);
     }
     warnings
+}
+
+/// Warns of quotes or spaces around a path, which `docker run --env-file` and `cmd.exe` keep.
+fn stray_characters(name: &str, path: &str, source: &Source) -> Option<String> {
+    let trimmed = path.trim_matches(' ');
+    // A directory may follow the closing quote, as in the default under `XDG_DATA_HOME`.
+    let unquoted = match trimmed.strip_prefix(QUOTES).and_then(|rest| rest.rsplit_once(QUOTES)) {
+        Some((inside, after)) => format!("{inside}{after}"),
+        // Windows reads the argument `"D:\games\"` as `D:\games"`.
+        None => trimmed.trim_matches('"').to_owned(),
+    };
+    let stray = if unquoted == trimmed { "outer spaces" } else { "quotes" };
+    let advice = if unquoted.is_empty() {
+        "omit the setting".into()
+    } else {
+        format!("write {unquoted} without them")
+    };
+    (unquoted != path).then(|| {
+        format!("{name}: the {stray} in `{path}` are part of the path; {advice} ({source})")
+    })
 }
 
 #[cfg(test)]
@@ -121,6 +152,32 @@ mod tests {
         }
         let ordinary = "via_roots = '/roots.pem'\n[[plugin]]\nname = 'a'\nrun = ['./a']";
         assert_eq!(load("node", ordinary).unwrap().warnings, [""; 0]);
+    }
+
+    #[test]
+    fn quotes_and_spaces_around_a_path_cause_a_warning_with_the_right_form() {
+        let warnings = |name: &str, value: &str| {
+            let variables = [("HOME".into(), "/home".into()), (name.into(), value.into())];
+            let loaded = explain_with(Overrides::default(), variables, &|_| Ok(String::new())).0;
+            let LoadedSettings { settings, mut warnings } = loaded.unwrap();
+            warnings.extend(settings.backup_location().and_then(|it| it.relative_remark()));
+            warnings
+        };
+        for (name, value, advice) in [
+            ("BITCRAPS_DATA_DIR", "\"/a b\"", "write /a b without"),
+            ("BITCRAPS_DATA_DIR", "/a\"", "write /a without"),
+            ("BITCRAPS_DATA_DIR", "/a ", "write /a without"),
+            ("XDG_DATA_HOME", "'/a'", "write /a/bitcraps without"),
+            ("BITCRAPS_BACKUP", "“/Sam's”", "write /Sam's without"),
+            ("BITCRAPS_BACKUP", "\"\"", "omit the setting"),
+            ("BITCRAPS_VIA_ROOTS", "'/a.pem'", "write /a.pem without"),
+        ] {
+            let warnings = warnings(name, value);
+            assert!(matches!(&warnings[..], [only] if only.contains(advice)), "{warnings:?}");
+        }
+        for path in ["/Sam's game", "/friends'", "'90s"] {
+            assert_eq!(warnings("BITCRAPS_DATA_DIR", path), [""; 0]);
+        }
     }
 
     #[test]
