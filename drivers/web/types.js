@@ -68,6 +68,7 @@
  * @property {boolean} [breaks_off] Any node knows it. Releases up to 0.5.0 leave it out.
  * @property {string[] | null} bettors The players who have had a bet decided tonight.
  * @property {string[] | null} season_bettors
+ * @property {string[]} [bots]
  * @property {Record<string, number> | null} closed Tonight's players and their buy-ins when the table closed.
  * @property {boolean} [lobby] Whether the night waits for its start. Releases up to 0.5.0 leave out this and the rest.
  * @property {number | null} [equal_chips] The chips to which the host tops up each player.

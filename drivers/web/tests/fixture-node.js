@@ -29,7 +29,7 @@ export class PageNode extends EventTarget {
   /** @type {import('../types.js').Membership | null} */
   member = null;
   invitation = null;
-  links = { unopenedMs: () => 0, startHeartbeat() {}, repeatHeartbeat() {} };
+  links = { unopenedMs: () => 0, sendHeartbeat() {} };
   company = new Scenes(/** @type {any} */ (this), async (request) => this.#answer(/** @type {any} */ (request)));
 
   static async open() {

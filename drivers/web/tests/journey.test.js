@@ -152,6 +152,14 @@ test('the roll that ends the last hand is shown before the table closes', async 
   await page.locator('#closing[data-state="complete"]').waitFor();
 });
 
+test('the host gets the dice in a practice game without a tap', async (t) => {
+  const night = await Night.start(['--bots', '2']);
+  t.after(() => night.close());
+  const page = await visit(browser, night.hostLink, PHONE);
+  t.after(() => page.context().close());
+  await page.locator('#play[data-round="1"] .seat[data-state="shooter"]', { hasText: 'You' }).waitFor();
+});
+
 test('a night counts down to its goal, and closes', async (t) => {
   const night = await Night.start(['--rolls', '2'], { window_ms: 0 });
   t.after(() => night.close());

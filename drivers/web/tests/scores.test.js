@@ -46,9 +46,9 @@ test('the advice for the last come-out is exact at its boundaries', () => {
     'You stay ahead of Ben unless they gain 101 on you. If you both bet just the stake, no roll can change that.',
     'You stay ahead of Ben unless they gain 100 on you. The same bets as Ben keep that gap.',
     'You are level with Ben. Whoever wins more finishes ahead. If Ben wins just the stake, a win of 51 does it. 51',
-    'To overtake Ben, you need to win 450 more than Ben does. If Ben wins just the stake, a win of 500 does it. 500',
-    'To overtake Ben, you need to win 550 more than Ben does. If Ben loses the stake, a win of 500 on the other side does it.',
-    'To overtake Ben, you need to win 551 more than Ben does. If Ben bets just the stake, no line bet of yours is enough.',
+    'To overtake Ben, you need to win 450 more than they do. If Ben wins just the stake, a win of 500 does it. 500',
+    'To overtake Ben, you need to win 550 more than they do. If Ben loses the stake, a win of 500 on the other side does it.',
+    'To overtake Ben, you need to win 551 more than they do. If Ben bets just the stake, no line bet of yours is enough.',
   ]);
 });
 

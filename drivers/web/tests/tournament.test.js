@@ -92,7 +92,7 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
     Cleo: 0,
   });
   const [download] = await Promise.all([cleo.waitForEvent('download'), press(cleo, '#closing-csv')]);
-  const csv = await readFile(await download.path(), 'utf8');
+  const csv = (await readFile(await download.path(), 'utf8')).replaceAll('"', '');
   for (const { player, place, score, missed } of players) {
     const row = `#closing-standings [data-player="${player.peer}"][data-place="${place}"][data-score="${score}"]`;
     for (const page of pages) await page.locator(row).waitFor();

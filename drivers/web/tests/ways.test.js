@@ -70,7 +70,7 @@ test('the stake and its cards fit every screen', () =>
       }
       await audit(page);
     }
-    assert.match((await page.locator('#stake-call').textContent()) ?? '', /win 131 more than Chloe/);
+    assert.match((await page.locator('#stake-call').textContent()) ?? '', /Chloe, you need to win 131 more/);
     await press(page, '#way-chase');
     assert.ok((await sent(page)).includes('bet pass 181'));
   }));

@@ -120,7 +120,10 @@ export class NightLobby {
     const isListed = (/** @type {'tonight' | 'overall'} */ period) =>
       record.night[period].players.some(({ key }) => key === own);
     const awaitsChips = terms?.equal_chips && !isListed('tonight');
-    if (!isListed('overall') || !(isInLobby || awaitsChips)) return;
+    // In a practice game, the bots hand the dice to the host's player once that one sits.
+    const others = record.night.tonight.players.filter(({ key }) => key !== own && key !== record.host);
+    const isPractice = hostLink.isHeld && others.length > 0 && others.every(({ key }) => terms?.bots?.includes(key));
+    if (!isListed('overall') || !(isInLobby || awaitsChips || (isPractice && !game.table?.history.length))) return;
     this.#attended = record;
     void game.sit();
   }

@@ -138,18 +138,18 @@ export class Links {
     return this.#links.has(number);
   }
 
-  /** Sends the first heartbeat on each link to a tournament's host. Older nodes would close the link. @param {string} host */
-  startHeartbeat(host) {
+  /**
+   * Sends a heartbeat to a tournament's host. Older nodes would close the link for it.
+   *
+   * @param {string} host
+   * @param {boolean} isDue Otherwise, only a link that has had none gets it.
+   */
+  sendHeartbeat(host, isDue) {
     for (const link of this.#links.values()) {
-      if (!link.isUp || link.route.peer !== host || link.hasHeartbeat) continue;
+      if (!link.isUp || link.route.peer !== host || (link.hasHeartbeat && !isDue)) continue;
       link.hasHeartbeat = true;
       link.connection?.send(HEARTBEAT);
     }
-  }
-
-  /** Sends another heartbeat on the links that have had one. */
-  repeatHeartbeat() {
-    for (const link of this.#links.values()) if (link.hasHeartbeat) link.connection?.send(HEARTBEAT);
   }
 
   /** Closes a link without reporting it. @param {number} number */

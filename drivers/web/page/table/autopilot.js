@@ -107,7 +107,7 @@ export class Autopilot {
     // An operation that is on its way may change what the player can afford.
     if (!seat.seated || seat.away || seat.hosting?.paused || game.doing.size) return null;
     const key = `${seat.table} ${seat.round}`;
-    if (game.night.tournament) return this.#nextInTournament(game.scene, key);
+    if (entryOf(game)) return this.#nextInTournament(game.scene, key);
     if (lacksLineBet(game)) {
       // Passing changes nothing in this key, so the dice come to rest if everybody is broke.
       const state = [key, table.bets.length, ...game.others.map((other) => other.key)].join(' ');

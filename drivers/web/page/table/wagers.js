@@ -81,9 +81,9 @@ export class Wagers extends EventTarget {
     return !this.game.seat || chip <= this.#spendable;
   }
 
-  /** The balance, within a tournament's limit, less the chips that are on their way. */
+  /** The balance, within a tournament's score, less the chips that are on their way. */
   get #spendable() {
-    const room = (entryOf(this.game)?.limit ?? Infinity) - (this.game.seat?.on_table ?? 0);
+    const room = (entryOf(this.game)?.score ?? Infinity) - (this.game.seat?.on_table ?? 0);
     const bets = new Set(this.#sent.map(({ bet }) => bet));
     return Math.max(
       0,
@@ -160,7 +160,7 @@ export class Wagers extends EventTarget {
   /** A tournament's limit in words, or an empty string. */
   get #limitRule() {
     const entry = entryOf(this.game);
-    return entry ? say(tournamentWords.atLimit, { n: chips(entry.limit) }) : '';
+    return entry ? say(tournamentWords.atLimit, { n: chips(entry.score) }) : '';
   }
 
   /** Bets a tournament's stake or its odds, which need no confirmation. @param {Stake} stake @param {string} [message] */

@@ -348,7 +348,7 @@ export const words = {
     craps: 'A {total} on the first roll loses, so tap the pass line to try again.',
     point: 'The point is {point}: you win if another {point} comes before a 7, so press {button}.',
     pointWaiting: 'You need {point} before 7. {waiting}',
-    stay: 'This can take a few rolls. Tap “You’re ready” to stay ready for all.',
+    stay: 'This can take a few rolls. Tap “You’re ready” to stay ready.',
     odds: 'Only {point} or 7 decides your bet, and you can add pass odds, which have no house edge.',
     hasOdds: 'Your odds win with your bet, so keep going until a {point} or a 7.',
     made: 'The {total} came before a 7, so you won your first hand of craps!',

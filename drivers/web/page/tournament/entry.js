@@ -19,12 +19,12 @@ const { status } = words;
 export const lineOf = (bets) =>
   bets.reduce((sum, { bet, amount }) => sum + (bet === 'pass' ? amount : bet === 'dont_pass' ? -amount : 0), 0);
 
-/** Returns `null` in an ordinary night, and for a spectator. @param {Game} game */
+/** Returns `null` in an ordinary night, and for anybody who is not a member. @param {Game} game */
 export function entryOf({ night: { record, tournament, isScored }, seat }) {
   if (!record || !tournament || !seat || seat.player === record.host) return null;
   const { player, point } = seat;
   const isMember = record.night.overall.players.some(({ key }) => key === player);
-  if (!isMember && !seat.seated && !scoreOf(tournament, player)) return null;
+  if (!isMember && !scoreOf(tournament, player)) return null;
   const [own, stake, left] = [scoreOrEntry(tournament, player, point), stakeOf(tournament), comeOutsLeft(tournament)];
   return {
     ...own,

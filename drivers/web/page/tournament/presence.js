@@ -23,25 +23,18 @@ export class Presence {
   /** @param {import('../table/game.js').Game} game */
   constructor(game) {
     this.#game = game;
-    game.addEventListener('change', () => this.#attend());
-    document.addEventListener('visibilitychange', () => this.#beat());
-    setInterval(() => this.#beat(), HEARTBEAT_MS);
+    game.addEventListener('change', () => this.#attend(false));
+    document.addEventListener('visibilitychange', () => this.#attend(true));
+    setInterval(() => this.#attend(true), HEARTBEAT_MS);
   }
 
-  /** A link's heartbeat outlasts the tournament, or the host would take the player to be offline in the next night. */
-  #beat() {
-    const { id, night, node } = this.#game;
-    if (document.hidden || (wantsTv() && night.tournament) || (id !== null && !night.record)) return;
-    node.links.repeatHeartbeat();
-    this.#attend();
-  }
-
-  #attend() {
+  /** @param {boolean} isBeatDue */
+  #attend(isBeatDue) {
     const game = this.#game;
     const { seat, node, doing, night } = game;
     const { record, terms } = night;
     if (!seat || !record?.night.is_open || !terms || !entryOf(game) || wantsTv()) return;
-    node.links.startHeartbeat(record.host);
+    node.links.sendHeartbeat(record.host, isBeatDue && !document.hidden);
     const tonight = String(record.night.started_ms);
     const left = doing.has('stand') ? tonight : doing.has('sit') ? null : this.#left;
     if (left !== this.#left) ofGame.set('left', (this.#left = left));
