@@ -1,7 +1,8 @@
 //! A tournament's terms and scores (`docs/reference/nights.md`, Tournaments).
 //!
-//! The scores are a pure function of the terms and of the table at each roll, which final blocks
-//! prove. Balances are no input, so transfers and re-buys cannot change a score.
+//! The scores are a pure function of the terms and of what final blocks show: the table at each
+//! roll, and the seats that the host has freed. Balances are no input, so transfers and re-buys
+//! cannot change a score.
 
 mod notice;
 #[cfg(test)]
@@ -10,8 +11,9 @@ mod tests;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
 
-use bitcraps_protocol::craps::{Bet, Dice, Moment, Player, Rules, Table};
+use bitcraps_protocol::craps::{Bar, Bet, Dice, Moment, Player, Rules, Settlement, Table};
 use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +42,23 @@ pub struct Tournament {
     pub next_roll: Option<u64>,
     /// The players who have entered, by key. Other nodes than the host's have only its first digits.
     pub scores: BTreeMap<String, Score>,
+    /// The seats that the host has freed before a come-out. Only the host's node knows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    freed: Vec<FreedSeat>,
+}
+
+/// A seat that the host has freed. That returns a line bet, which still counts for the score.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+struct FreedSeat {
+    /// The table's round of the come-out.
+    roll: u64,
+    /// The player's key.
+    player: String,
+    /// The stake on the pass line, minus that on don't pass.
+    line: i64,
+    /// Whether the come-out is decided, or the player has bet on it again.
+    is_over: bool,
 }
 
 /// One player's result in a [`Tournament`].
@@ -58,9 +77,15 @@ pub struct Score {
 /// One player's bets on one roll.
 #[derive(Clone, Copy, Default)]
 struct Turn {
-    on_table: u64,
-    pass: u64,
-    dont_pass: u64,
+    /// The stake on the pass line, minus that on don't pass.
+    side: i128,
+    line: Bets,
+    others: Bets,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Bets {
+    stakes: u64,
     net: i128,
 }
 
@@ -78,7 +103,36 @@ impl Tournament {
         let most = limit.max.0.min(limit.max_win.0);
         let stakes = STAKE_HALVES.map(|halves| (first.saturating_mul(halves) / 2).min(most));
         let next_roll = Some(first_roll);
-        Self { chips, stakes, come_outs, played: 0, next_roll, scores: BTreeMap::new() }
+        Self {
+            chips,
+            stakes,
+            come_outs,
+            played: 0,
+            next_roll,
+            scores: BTreeMap::new(),
+            freed: Vec::new(),
+        }
+    }
+
+    /// Notes that the host frees a player's seat before the come-out in the table's round `roll`.
+    /// `line` is the player's stake on the pass line, minus that on don't pass.
+    pub fn free_seat(&mut self, roll: u64, player: &str, line: i64) {
+        match self.freed.iter_mut().find(|it| it.roll == roll && it.player == player) {
+            Some(seat) if line != 0 => seat.line = line,
+            Some(_) => {}
+            None => {
+                self.freed.push(FreedSeat { roll, player: player.into(), line, is_over: false })
+            }
+        }
+    }
+
+    /// Clears the scores after a restore has set the table back to `round`, so that the rolls can
+    /// be scored again from `first_roll`.
+    pub fn rewind(&mut self, first_roll: u64, round: u64) {
+        (self.played, self.next_roll) = (0, Some(first_roll));
+        self.scores.clear();
+        self.freed.retain(|seat| seat.roll <= round);
+        self.freed.iter_mut().for_each(|seat| seat.is_over = false);
     }
 
     /// Settles the roll in progress at `table` with `dice`, and scores it. A receipt proves both.
@@ -94,15 +148,19 @@ impl Tournament {
             return;
         }
         for bet in &settlement.resolved {
-            turns.entry(bet.player).or_default().net +=
+            turns.entry(bet.player).or_default().group(bet.bet).net +=
                 bet.net(table.rules(), settlement.point_before);
         }
         // The owner's account holds the bank.
         turns.remove(&table.owner());
         let is_come_out = settlement.point_before.is_none();
-        let turns = turns.into_iter().filter(|(_, turn)| is_come_out || turn.net != 0);
+        let turns = turns
+            .into_iter()
+            .filter(|(_, turn)| is_come_out || (turn.line.net, turn.others.net) != (0, 0));
         let turns = turns.map(|(player, turn)| (PeerId(player.0).to_string(), turn));
-        self.score_roll(&turns.collect(), is_come_out);
+        let mut turns = turns.collect();
+        self.add_freed_seats(&mut turns, &settlement, table.rules().bar);
+        self.score_roll(&turns, is_come_out);
         self.played += u32::from(settlement.point_after.is_none());
         self.next_roll = Some(table.round().0);
     }
@@ -167,6 +225,30 @@ impl Tournament {
         ]
     }
 
+    /// Plays the returned line bets as if they were up. Charging them as missed would punish a
+    /// locked phone, and waiving them would let a leader avoid the risk.
+    fn add_freed_seats(&mut self, turns: &mut BTreeMap<String, Turn>, roll: &Settlement, bar: Bar) {
+        for seat in self.freed.iter_mut().filter(|it| !it.is_over && it.roll <= roll.round.0) {
+            let turn = turns.entry(seat.player.clone()).or_default();
+            seat.is_over = turn.line.stakes > 0 || roll.point_after.is_none();
+            if turn.line.stakes > 0 {
+                continue;
+            }
+            turn.side = seat.line.into();
+            turn.line.stakes = seat.line.unsigned_abs();
+            turn.line.net = match (roll.point_before, roll.dice.total(), bar) {
+                _ if roll.point_after.is_some() => 0,
+                (None, 2, Bar::Two) | (None, 3, Bar::Three) | (None, 12, Bar::Twelve)
+                    if turn.side < 0 =>
+                {
+                    0
+                }
+                (None, 2 | 3 | 12, _) | (Some(_), 7, _) => -turn.side,
+                _ => turn.side,
+            };
+        }
+    }
+
     fn score_roll(&mut self, turns: &BTreeMap<String, Turn>, is_come_out: bool) {
         let entry = self.entry(self.played + u32::from(!is_come_out));
         for key in turns.keys() {
@@ -177,9 +259,11 @@ impl Tournament {
         let stake = self.stake();
         for (key, score) in &mut self.scores {
             let turn = turns.get(key).copied().unwrap_or_default();
-            score.add(turn.counted(score.limit(stake)));
+            // The stake that a broke player is given counts only on the line.
+            let rest = score.limit(0).saturating_sub(turn.line.stakes);
+            score.add(turn.line.counted(score.limit(stake)) + turn.others.counted(rest));
             if is_come_out {
-                let line = turn.pass.abs_diff(turn.dont_pass);
+                let line = u64::try_from(turn.side.abs()).unwrap_or(u64::MAX);
                 let missed = stake.saturating_sub(line);
                 score.add(-i128::from(missed));
                 score.missed = score.missed.saturating_add(missed);
@@ -212,10 +296,16 @@ impl Score {
 }
 
 impl Turn {
+    const fn group(&mut self, bet: Bet) -> &mut Bets {
+        if matches!(bet, Bet::Pass | Bet::DontPass) { &mut self.line } else { &mut self.others }
+    }
+}
+
+impl Bets {
     /// Returns the part of `net` that counts. Chips above the `limit` can lose, but not win.
     fn counted(self, limit: u64) -> i128 {
-        if self.net > 0 && self.on_table > limit {
-            self.net.saturating_mul(limit.into()) / i128::from(self.on_table)
+        if self.net > 0 && self.stakes > limit {
+            self.net.saturating_mul(limit.into()) / i128::from(self.stakes)
         } else {
             self.net
         }
@@ -228,11 +318,11 @@ fn turns(table: &Table) -> BTreeMap<Player, Turn> {
     let mut turns: BTreeMap<_, _> = seats.collect();
     for (player, bet, stake) in table.bets() {
         let turn = turns.entry(player).or_default();
-        turn.on_table += stake.0;
+        turn.group(bet).stakes += stake.0;
         if bet == Bet::Pass {
-            turn.pass = stake.0;
+            turn.side += i128::from(stake.0);
         } else if bet == Bet::DontPass {
-            turn.dont_pass = stake.0;
+            turn.side -= i128::from(stake.0);
         }
     }
     turns

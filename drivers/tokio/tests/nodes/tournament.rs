@@ -71,7 +71,11 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     game_when(&anna, &own, |game| game.removed.is_empty()).await;
     play_come_out(&anna, 20).await;
     play_come_out(&anna, 50).await;
-    let expected = [json!(["anna", 1, 5, 495]), json!(["idle", null, 85, 415])];
+    let expected = [
+        json!(["anna", 1, 5, 495]),
+        json!(["gone", null, 85, 415]),
+        json!(["idle", null, 85, 415]),
+    ];
     for node in [&host, &anna] {
         let game = game_when(node, &own, |game| game.round.is_none()).await;
         assert_eq!(scored(&json!(game.tonight)), expected);

@@ -11,8 +11,8 @@ use super::super::term::{parse_key, parse_number};
 use super::{Score, Tournament};
 
 const PREFIX: &str = "[places] tournament of ";
-/// Fewer digits than in other notices, so that about 20 players fit.
-const KEY_DIGITS: usize = 8;
+/// The number of players that fit with keys that are too long to imitate. About 20 fit with short ones.
+const LONG_KEY_PLAYERS: usize = 12;
 
 impl Tournament {
     /// Returns the message, with as many players as fit, best first.
@@ -23,8 +23,9 @@ impl Tournament {
         );
         let mut best = Vec::from_iter(&self.scores);
         best.sort_by_key(|(_, score)| Reverse((self.has_place(**score), score.score)));
+        let digits = if best.len() <= LONG_KEY_PLAYERS { 16 } else { 8 };
         for (key, Score { score, missed, skipped }) in best {
-            let part = format!("; {key:.KEY_DIGITS$} {score} {missed} {skipped}");
+            let part = format!("; {key:.digits$} {score} {missed} {skipped}");
             if notice.len() + part.len() > TEXT_BYTES {
                 break;
             }
@@ -45,6 +46,7 @@ impl Tournament {
             come_outs: parse_number(come_outs).filter(|count| *count > 0)?,
             played: parse_number(played)?,
             next_roll: None,
+            freed: Vec::new(),
             scores: parts.map(parse_score).collect::<Option<_>>()?,
         })
     }

@@ -1,5 +1,4 @@
 use std::println;
-use std::vec::Vec;
 
 use bitcraps_protocol::craps::{Chips, RollTicket};
 use bitcraps_protocol::rng::Rng;
@@ -91,7 +90,8 @@ impl Game {
         (0..).zip(styles).for_each(|(player, style)| self.bet_on_come_out(player, style));
         self.roll(die(), die());
         for (player, style) in (0..).zip(styles) {
-            if self.table.point().is_some() && matches!(style, Style::Bold | Style::ArrivesLate) {
+            let has_arrived = style == Style::ArrivesLate && self.tournament.round() == ROUNDS;
+            if self.table.point().is_some() && (style == Style::Bold || has_arrived) {
                 self.take_double_odds(player);
             }
         }
@@ -125,6 +125,7 @@ fn borrowed_chips_can_lose_but_not_win_and_a_broke_player_can_win_the_stake() {
     game.roll(3, 4);
     assert_eq!(game.scores(), [1_000, 1_000, -1_500]);
     game.bet(2, Bet::Pass, 100);
+    game.bet(2, "any7".parse().unwrap(), 10);
     game.roll(3, 4);
     assert_eq!(game.scores(), [990, 990, -1_490]);
 }
@@ -148,6 +149,25 @@ fn new_key_starts_no_higher_than_last_place_and_needs_half_of_the_come_outs() {
         game.bet(0, Bet::Pass, 50);
         game.roll(3, 4);
         assert_eq!(game.tournament, over);
+    }
+}
+
+#[test]
+fn returned_line_bet_scores_exactly_like_one_that_stays_up() {
+    let mut game = Game::new(Tournament::MAX_COME_OUTS);
+    let mut rng = Rng::new([2; 32]);
+    while !game.tournament.is_over() {
+        if game.table.point().is_none() {
+            let (round, stake) = (game.table.round().0, game.tournament.stake().cast_signed());
+            game.bet_on_come_out(0, Style::Cautious);
+            game.bet_on_come_out(1, Style::Contrary);
+            // Player 0 has come back and chosen the other side.
+            for (player, line) in [(0, -stake), (2, stake), (3, -stake)] {
+                game.tournament.free_seat(round, &key(player), line);
+            }
+        }
+        game.roll(rng.below(6) as u8 + 1, rng.below(6) as u8 + 1);
+        assert_eq!(game.scores()[..2], game.scores()[2..]);
     }
 }
 

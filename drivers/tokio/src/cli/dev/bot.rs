@@ -87,11 +87,15 @@ impl Bot {
                 None => choose(&mut self.rng, &view, &turn.own),
                 Some(it) if it.is_over() || it.next_roll != Some(round) => return Ok(()),
                 Some(it) => {
-                    // The host is about to pay the stake of a bot that is broke.
-                    if view.point.is_none() && it.limit(&turn.own) == it.stake() {
-                        sleep(POLL_INTERVAL).await;
+                    let bet = choose_in_tournament(&mut self.rng, &view, &turn.own, &it);
+                    // A bot that is broke tries again once the host has paid its stake.
+                    if let Some(bet) = bet
+                        && !self.attempt(bet).await?
+                        && view.point.is_none()
+                    {
+                        return Ok(());
                     }
-                    Vec::from_iter(choose_in_tournament(&mut self.rng, &view, &turn.own, &it))
+                    Vec::new()
                 }
             };
             turn.bet_for = Some(round);

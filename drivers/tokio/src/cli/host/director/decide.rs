@@ -251,7 +251,7 @@ impl Director {
         let scores =
             results.tournament.as_mut().filter(|_| results.started_ms == scene.started_ms)?;
         if let Some(table) = scene.table.as_ref().filter(|it| scores.next_roll > Some(it.round)) {
-            *scores = Tournament::new(scores.chips, scores.come_outs, &table.rules, *first_round);
+            scores.rewind(*first_round, table.round);
         }
         Some(scores)
     }
@@ -296,6 +296,12 @@ impl Director {
             self.tonight.hold = None;
             return;
         };
+        if let Some(tournament) = &mut results.tournament {
+            // Anybody can sit down, but only invited members compete. A removal may be brief.
+            tournament.scores.retain(|key, _| {
+                scene.members.get(key).is_some_and(|it| it.is_player || table.removed.contains(key))
+            });
+        }
         // A restore from a backup can reopen the table.
         results.closed = None;
         let is_page = |(key, seat): &(&String, &Seat)| {
@@ -465,24 +471,22 @@ impl Director {
     /// Applies the choice of a tournament until the first roll, which fixes its terms.
     fn prepare_tournament(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
         let Tonight { results, contest, first_round, .. } = &mut self.tonight;
-        if table.round != *first_round || table.is_rolling {
+        let is_applied =
+            results.tournament.as_ref().map(|it| it.come_outs) == self.settings.tournament;
+        if is_applied || table.round != *first_round || table.is_rolling {
             return None;
         }
         let chips = scene.buy_in.max(scene.link_buy_in);
         let create = |come_outs| Tournament::new(chips, come_outs, &table.rules, table.round);
-        let chosen = self.settings.tournament.map(create);
-        if chosen == results.tournament {
-            return None;
-        }
-        contest.set_level(chosen.as_ref().map(|_| chips));
-        results.tournament = chosen;
+        results.tournament = self.settings.tournament.map(create);
+        contest.set_level(self.settings.tournament.map(|_| chips));
         self.open_lobby(table)
     }
 
     fn follow_contest(&mut self, scene: &Scene, table: &Table) -> Vec<Action> {
         let goal = self.goal();
         let Tonight { contest, results, called_in, unseating, .. } = &mut self.tonight;
-        if let Some(scores) = &results.tournament {
+        if let Some(scores) = &mut results.tournament {
             if scores.is_over() {
                 return vec![Action::Close];
             }
@@ -490,7 +494,7 @@ impl Director {
             if payments.is_empty() {
                 payments = tournament::stakes(scores, scene, table);
             }
-            return [payments, unseating.follow(scene, table)].concat();
+            return [payments, unseating.follow(scores, scene, table)].concat();
         }
         contest.is_cut_short |=
             called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);

@@ -113,8 +113,13 @@ impl<'a> Driver<'a> {
         });
         let reading = scene::read(running.handle(), BTreeSet::new()).await;
         let mut director = stored.clone();
-        director.start(options, reading.context("the node has stopped")?.scene.started_ms);
+        let Scene { started_ms, members, .. } = reading.context("the node has stopped")?.scene;
+        director.start(options, started_ms);
         let last = stored.results().last().cloned().unwrap_or_default();
+        let is_lost = last.started_ms != started_ms && members.values().any(|it| it.has_bet);
+        if is_lost && options.tournament.is_some() {
+            aside("warning: the file `nights` lacks this night, so its tournament starts again");
+        }
         let had_lobby = stored.lobby() != Lobby::Unused;
         let mut driver = Self {
             running,

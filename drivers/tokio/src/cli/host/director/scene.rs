@@ -49,6 +49,8 @@ pub(super) struct Seat {
     pub(super) is_away: bool,
     pub(super) is_ready: bool,
     pub(super) has_bets: bool,
+    /// The stake on the pass line, minus that on don't pass.
+    pub(super) line: i64,
     /// Whether the player's link to the host is a page's; `None` without one.
     pub(super) is_page: Option<bool>,
 }
@@ -166,7 +168,12 @@ fn of_table(table: &craps::Table, pages: &BTreeMap<PeerId, bool>) -> Table {
     let bettors: BTreeSet<_> = table.bets().map(|(player, ..)| player).collect();
     let seats = table.seats().iter().map(|seat| {
         let key = PeerId(seat.player.0);
+        let stake = |line| {
+            let bet = table.bets().find(|(player, bet, _)| (*player, *bet) == (seat.player, line));
+            bet.map_or(0, |(.., stake)| i64::try_from(stake.0).unwrap_or(i64::MAX))
+        };
         let seat = Seat {
+            line: stake(craps::Bet::Pass) - stake(craps::Bet::DontPass),
             is_leaving: seat.leaving,
             is_ready: seat.ready,
             is_away: table.is_away(seat.player),

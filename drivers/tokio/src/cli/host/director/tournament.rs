@@ -20,11 +20,19 @@ impl Unseating {
     }
 
     /// Frees the seats of the players who are offline, if somebody waits for them.
-    pub(super) fn follow(&mut self, scene: &Scene, table: &Table) -> Vec<Action> {
+    pub(super) fn follow(
+        &mut self,
+        tournament: &mut Tournament,
+        scene: &Scene,
+        table: &Table,
+    ) -> Vec<Action> {
         self.0.retain(|key| table.removed.contains(key));
         let mut actions: Vec<_> = self.0.iter().cloned().map(Action::Readmit).collect();
         if !table.is_paused && !table.is_rolling && !is_everybody_offline(scene, table) {
             for key in people(scene, table).filter(|key| scene.offline.contains(*key)) {
+                if !table.has_point {
+                    tournament.free_seat(table.round, key, table.seats[key].line);
+                }
                 self.0.insert(key.clone());
                 actions.push(Action::Unseat(key.clone()));
             }

@@ -94,6 +94,17 @@ fn terms_are_fixed_by_the_first_roll_and_the_last_come_out_closes_the_table() {
 }
 
 #[test]
+fn only_invited_members_have_a_score_and_a_new_link_changes_no_terms() {
+    let mut night = Night::tournament();
+    night.scene.link_buy_in = 2_000;
+    assert_eq!(night.tick(), NOTHING);
+    night.play(1).scores = ["anna", "stranger"].map(|key| (key.into(), Score::default())).into();
+    night.tick();
+    let Tournament { chips, scores, .. } = night.director.tournament().unwrap();
+    assert_eq!((*chips, Vec::from_iter(scores.keys().cloned())), (500, vec!["anna".to_owned()]));
+}
+
+#[test]
 fn restore_that_undoes_a_roll_starts_the_scores_again() {
     let mut night = Night::tournament();
     let fresh = night.director.tournament().cloned();
