@@ -193,7 +193,7 @@ fn notice_of_a_full_game_keeps_the_best_scores() {
 /// that would deny the fourth player a place.
 #[test]
 fn playing_is_rewarded_and_the_last_round_matters() {
-    let count: u32 = std::env::var("TOURNAMENTS").map_or(300, |it| it.parse().unwrap());
+    let count: u32 = std::env::var("TOURNAMENTS").map_or(1_000, |it| it.parse().unwrap());
     let fresh = Game::new(Tournament::COME_OUTS);
     let mut rng = Rng::new([1; 32]);
     for fourth in [Style::BetsOnce, Style::Hedges, Style::ArrivesLate] {
