@@ -29,6 +29,7 @@ pub(super) struct Announcer {
     is_requested: bool,
     /// The minimum interval before a changed notice.
     change_interval: Duration,
+    repeat_interval: Duration,
 }
 
 impl Announcer {
@@ -42,12 +43,13 @@ impl Announcer {
             informed,
             is_requested: false,
             change_interval: Duration::ZERO,
+            repeat_interval: REPEAT_INTERVAL,
         }
     }
 
-    /// Limits the rate of changes too, for a subject that players can change at will.
-    pub(super) fn throttled(self, change_interval: Duration) -> Self {
-        Self { change_interval, ..self }
+    /// Sets one `interval` for repeats and changes, for a subject that players can change at will.
+    pub(super) fn throttled(self, interval: Duration) -> Self {
+        Self { change_interval: interval, repeat_interval: interval, ..self }
     }
 
     /// Has the next notice sent even if it is the assumed one, if an earlier run `has_announced`.
@@ -84,7 +86,7 @@ impl Announcer {
     ) -> bool {
         self.informed.retain(|player| audience.contains(player));
         let elapsed = self.sent_at.elapsed();
-        let is_repeat_due = self.informed != *audience && elapsed >= REPEAT_INTERVAL
+        let is_repeat_due = self.informed != *audience && elapsed >= self.repeat_interval
             || self.is_requested && elapsed >= REPLY_INTERVAL;
         let may_change = self.notice == self.assumed || elapsed >= self.change_interval;
         let is_due = notice != self.notice && may_change || is_repeat_due && notice != self.assumed;
