@@ -87,6 +87,7 @@
  * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
  * @property {Record<string, number>} received The chips that each player has received from others.
  * @property {Tournament | null} tournament
+ * @property {boolean} isFinal Whether the host's node has reported it after the close.
  * @property {Record<string, number>} brought With equal chips, what each player had before the top-up.
  */
 
@@ -100,6 +101,8 @@
  * @property {number} played The number of come-outs whose line bets are decided.
  * @property {number | null} next_roll The table's round of the first roll that the scores lack; `null` in a notice.
  * @property {Record<string, Score>} scores By key or prefix. It is empty until the first roll.
+ * @property {{player: string, line: number, is_over: boolean}[]} [freed] The line bets that were returned with a freed
+ *   seat, and still count. Don't pass is negative.
  */
 /** @typedef {{score: number, missed: number, skipped: number}} Score `missed` counts chips, and `skipped` come-outs. */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */

@@ -27,7 +27,6 @@ test('the book is searchable from disk and on the site, and keeps to its policy'
     // This page has Rust examples, for which mdBook would ask the Rust playground.
     await page.goto(`${root}protocol/docs/driver.html`);
     await page.click('#mdbook-search-toggle');
-    await page.waitForFunction('window.search.index');
     await page.locator('#mdbook-searchbar').pressSequentially('inject flaw');
     await page.click('#mdbook-searchresults a[href*="find-a-flaw"]');
     await page.click('main a[href$="certificate.rs.html"]');

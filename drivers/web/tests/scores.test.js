@@ -31,11 +31,11 @@ test('a latecomer starts no higher than last place, and a broke player can bet t
   assert.deepEqual([rules.limitOf(scored, 'aa01'), rules.limitOf(scored, 'cc01')], [600, 25]);
 });
 
-test('a late or missing notice does not undo the scores', () => {
+test('a late or missing notice does not undo the scores, but a restore does', () => {
   const known = tournament(5, { aa: 510 }, 20);
   for (const news of [null, tournament(4, { aa: 500 }), tournament(5, { aa: 500 })])
     assert.equal(rules.newerOf(known, news), known);
-  for (const news of [tournament(6, { aa: 500 }), tournament(5, { aa: 505 }, 21)])
+  for (const news of [tournament(6, { aa: 500 }), tournament(5, { aa: 505 }, 21), tournament(2, { aa: 490 }, 7)])
     assert.equal(rules.newerOf(known, news), news);
   assert.equal(rules.newerOf(tournament(0, {}, 1), null), null);
 });
@@ -47,7 +47,7 @@ test('the advice for the last come-out is exact at its boundaries', () => {
     'You stay ahead of Ben unless they gain 100 on you. The same bets as Ben keep that gap.',
     'You are level with Ben. Whoever wins more finishes ahead. If Ben wins just the stake, a win of 51 does it. 51',
     'To overtake Ben, you need to win 450 more than they do. If Ben wins just the stake, a win of 500 does it. 500',
-    'To overtake Ben, you need to win 550 more than they do. If Ben loses the stake, a win of 500 on the other side does it.',
+    'To overtake Ben, you need to win 550 more than they do. If Ben loses the stake, a win of 500 on the other side does it. 500',
     'To overtake Ben, you need to win 551 more than they do. If Ben bets just the stake, no line bet of yours is enough.',
   ]);
 });
@@ -82,6 +82,11 @@ test('a stored night is ranked by score, and one of 0.6.0 by net result', () => 
   const [record, final] = [load(), tournament(24, { cc: 491, dd: 491 })];
   final.scores.aa = { score: 495, missed: 95, skipped: 13 };
   final.scores.bb = { score: 300, missed: 240, skipped: 12 };
+  const winners = [false, true].map((isFinal) => {
+    record.updateContest({ tournament: { ...final, played: 15 }, isFinal });
+    return summaryOf(record, { own: '', name: '', isLoading: false }).winners.length;
+  });
+  assert.deepEqual(winners, [0, 2]);
   record.updateContest({ tournament: final });
   record.store();
   assert.deepEqual(shown(), ['cc01 1', 'dd01 1', 'bb01 3', 'aa01 null']);

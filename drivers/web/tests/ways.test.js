@@ -71,7 +71,7 @@ test('the stake and its cards fit every screen', () =>
       await audit(page);
     }
     assert.match((await page.locator('#stake-call').textContent()) ?? '', /Chloe, you need to win 131 more/);
-    await press(page, '#way-chase');
+    await press(page, '#chase-cautious');
     assert.ok((await sent(page)).includes('bet pass 181'));
   }));
 
@@ -108,6 +108,9 @@ test('no stale stake is offered, and a broke player bets it without a question',
     assert.equal(await page.locator('#ways').isVisible(), false);
     await reach(page, 9, { bets: { pass: 25, dont_pass: 5 } });
     await says('Your stake is 5 short.');
+    await reach(page, 9, { bets: { pass: 5 } });
+    await touch(page, '[data-bet="pass"]');
+    assert.ok((await sent(page)).includes('bet pass 20'));
     await reach(page, 10, { score: -25, seat: { balance: 0 } });
     await says('the host is giving you the stake');
     await reach(page, 10, { score: -25, seat: { balance: 25 } });
@@ -122,8 +125,9 @@ test('Ready and Roll are automatic, but wait for the stake of a player who is th
       [[1], 19, []],
       [[2], 4, ['ready']],
       [[3, { isPoint: true, bets: { pass: 10 } }], 4, ['ready']],
-      [[4, { shooter: 0, bets: { pass: 10 } }], 12, ['roll']],
-      [[5, { shooter: 0 }], 4, ['pass_dice']],
+      [[4], 19, []],
+      [[5, { shooter: 0, bets: { pass: 10 } }], 12, ['roll']],
+      [[6, { shooter: 0 }], 12, ['pass_dice']],
     ];
     for (const [state, seconds, expected] of steps) {
       await reach(page, ...state);

@@ -242,7 +242,7 @@ export class Nights {
     const isMissed = record === this.#missed;
     const previous = night.terms?.previous;
     if (previous?.started_ms === record.night.started_ms) {
-      record.updateContest({ contenders: null, ...previous });
+      record.updateContest({ contenders: null, ...previous, isFinal: true });
       record.addBettors(previous.bettors ?? []);
     }
     const isLoading = !isMissed && this.#filled !== this.#fillKey(record);

@@ -25,7 +25,7 @@ export class NightRecord {
   /** The players who are known to have had a bet decided. @type {{tonight: string[], overall: string[]}} */
   bettors = { tonight: [], overall: [] };
   /** @type {import('../../types.js').Contest} */
-  contest = { contenders: null, received: {}, tournament: null, brought: {} };
+  contest = { contenders: null, received: {}, tournament: null, brought: {}, isFinal: false };
   /** When the host announced that it was stopping, on the page's clock; 0 once it is back. */
   stoppedAt = 0;
   /** Whether the page has shown the final standings. */
@@ -155,11 +155,18 @@ export class NightRecord {
   }
 
   /** Replaces the parts that are given. @param {Partial<import('../../types.js').Contest>} news */
-  updateContest({ contenders = this.contest.contenders, received, brought, tournament = this.contest.tournament }) {
+  updateContest({
+    contenders = this.contest.contenders,
+    received,
+    brought,
+    isFinal,
+    tournament = this.contest.tournament,
+  }) {
     this.contest = {
       contenders: contenders && [...contenders],
       received: received ?? this.contest.received,
       tournament: newerOf(this.contest.tournament, tournament),
+      isFinal: isFinal ?? this.contest.isFinal,
       brought: { ...this.contest.brought, ...brought },
     };
   }

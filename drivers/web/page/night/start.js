@@ -123,7 +123,11 @@ export class NightLobby {
     // In a practice game, the bots hand the dice to the host's player once that one sits.
     const others = record.night.tonight.players.filter(({ key }) => key !== own && key !== record.host);
     const isPractice = hostLink.isHeld && others.length > 0 && others.every(({ key }) => terms?.bots?.includes(key));
-    if (!isListed('overall') || !(isInLobby || awaitsChips || (isPractice && !game.table?.history.length))) return;
+    if (
+      !isListed('overall') ||
+      !(isInLobby || awaitsChips || (isPractice && !terms?.goal && !game.table?.history.length))
+    )
+      return;
     this.#attended = record;
     void game.sit();
   }

@@ -273,7 +273,7 @@ export class NightState extends EventTarget {
     record.leadMs = terms.lead_ms ?? 0;
     record.addBettors(terms.bettors ?? [], terms.season_bettors ?? []);
     // After the close, only the host's own node still knows the contest.
-    if (record.night.is_open || terms.closed) record.updateContest(terms);
+    if (record.night.is_open || terms.closed) record.updateContest({ ...terms, isFinal: Boolean(terms.closed) });
     if (terms.closed) record.freeze(terms.closed);
     this.#changed();
   }

@@ -10,6 +10,7 @@ import { words } from '../text/night.js';
 import { counted } from '../text/social.js';
 import { figuresOf } from './figures.js';
 import { ranking } from './ranking.js';
+import { comeOutsLeft } from './tournament.js';
 
 /**
  * @typedef {object} Row
@@ -86,7 +87,7 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
     name: record.name || name,
     subject: say(words.subject, { n: night.night, date }),
     kind,
-    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows) : verdictOf(rows)),
+    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record.contest) : verdictOf(rows)),
     isScored,
     rows,
     // The first night's table is the season's too.
@@ -112,9 +113,11 @@ function interimOf(rows) {
   return { winners: /** @type {Row[]} */ ([]), title: stopped.title, detail };
 }
 
-/** Names a tournament's winners. @param {Row[]} rows */
-function championsOf(rows) {
+/** Names a tournament's winners, if the page has its last scores. @param {Row[]} rows @param {import('../../types.js').Contest} contest */
+function championsOf(rows, { tournament, isFinal }) {
   const { verdict } = words;
+  if (tournament && comeOutsLeft(tournament) && !isFinal)
+    return { winners: [], title: verdict.over, detail: verdict.stale };
   const winners = rows.filter(({ place }) => place === 1);
   if (!winners.length) return { winners, title: verdict.noWinner, detail: '' };
   const [best, second] = [winners[0]?.score ?? 0, rows.find(({ place }) => place === 2)];

@@ -83,13 +83,13 @@ export function leadersOf(tournament, keys) {
 
 /**
  * Chooses between two reports of one night. A notice can be seconds older than a response of the host's node, and
- * another node may have lost the notices.
+ * another node may have lost the notices. The host's node is always right, even if a restore has undone rolls.
  *
  * @param {Tournament | null} known
  * @param {Tournament | null} news
  */
 export function newerOf(known, news) {
-  if (!known || !Object.keys(known.scores).length) return news;
+  if (news?.next_roll || !known || !Object.keys(known.scores).length) return news;
   if (!news || news.played < known.played) return known;
-  return news.played === known.played && (news.next_roll ?? 0) < (known.next_roll ?? 0) ? known : news;
+  return news.played === known.played && known.next_roll ? known : news;
 }

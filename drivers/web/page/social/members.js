@@ -94,6 +94,9 @@ export class Members extends EventTarget {
     [this.#scene, this.#isReading] = [scene, true];
     try {
       this.#view = await company.standings(scene.table.id, false);
+      this.#game.isGuest = Boolean(
+        this.#view?.overall.players.find(({ player }) => player.peer === scene.you.key)?.is_guest,
+      );
       const keys = arrivalsOf(this.#view, scene);
       const added = keys.filter((key) => !this.#known.includes(key));
       await company.people(added);

@@ -8,7 +8,6 @@
 
 import { ranking } from '../night/ranking.js';
 import { describeTerms } from '../night/terms.js';
-import { scoreOrEntry } from '../night/tournament.js';
 import { chips, say, signed } from '../text/format.js';
 import { noteOf, trouble, words } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
@@ -20,8 +19,8 @@ import { Sheet } from '../ui/sheet.js';
 /** @typedef {'tonight' | 'overall'} Period */
 
 const text = words.standings;
-/** The number of players on a shared screen. */
-const BOARD_ROWS = 8;
+/** The number of players on a shared screen. A tournament's rows have only one line. */
+const [BOARD_ROWS, SCORE_ROWS] = [8, 12];
 /** An amount that would crowd out the names. */
 const LONG = 1_000_000;
 /** The delay after a failed or miscounted fetch, which other players' bets can cause in every block. */
@@ -152,7 +151,8 @@ export class Standings {
     const tournament = period === 'tonight' ? record?.contest.tournament : null;
     const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
-    const listed = isBoard ? players.slice(0, BOARD_ROWS) : players;
+    const hasScores = players.some(({ score }) => score !== null);
+    const listed = isBoard ? players.slice(0, tournament ? SCORE_ROWS : BOARD_ROWS) : players;
     const rows = listed.map((row) => {
       const person = this.#game.node.company.person(row.player.peer);
       const isOwn = person.isYou && !isBoard;
@@ -168,11 +168,7 @@ export class Standings {
       const figures = tournament
         ? [
             h('td', { class: 'held' }, row.missed && !isBoard ? chips(row.missed) : ''),
-            h(
-              'td',
-              { class: 'net' },
-              person.key === view.host.peer ? '–' : chips(scoreOrEntry(tournament, person.key).score),
-            ),
+            h('td', { class: 'net' }, row.score === null && hasScores ? '–' : chips(row.score ?? tournament.chips)),
           ]
         : [
             h(

@@ -46,7 +46,7 @@ export class Autopilot {
   #touchedAt = Date.now();
   /** The latest round in which the player has touched the felt or its tools. */
   #bettingRound = 0;
-  /** The first round since the latest touch in which the page has offered a stake. */
+  /** The first round since the latest touch or line bet in which the page has offered a stake. */
   #offeredRound = Infinity;
 
   /** @param {Game} game */
@@ -54,6 +54,7 @@ export class Autopilot {
     this.#game = game;
     game.addEventListener('change', () => this.#plan());
     document.addEventListener('visibilitychange', () => {
+      this.#touchedAt = Date.now();
       this.#offeredRound = Infinity;
       this.#plan();
     });
@@ -91,8 +92,10 @@ export class Autopilot {
   #plan() {
     const { seat } = this.#game;
     if (!seat?.seated || seat.away) this.isStaying = false;
+    if (seat?.hosting?.paused) this.#touchedAt = Date.now();
     // Both can undo a step of this round.
     if (!seat?.seated || seat.hosting?.paused) [this.#taken, this.#offeredRound] = [{}, Infinity];
+    else if (lineOf(seat.bets)) this.#offeredRound = Infinity;
     else if (entryOf(this.#game)?.due) this.#offeredRound = Math.min(this.#offeredRound, seat.round);
     const next = this.#next();
     const step = next && next.key !== this.#taken[next.type] ? next : null;

@@ -117,6 +117,8 @@ export class Game extends EventTarget {
   scene = null;
   /** The player's chips that are on no table. @type {number | null} */
   balance = null;
+  /** Whether the player has sat down without an invitation, and so has no score in a tournament. */
+  isGuest = false;
   /** The payouts of the bets that have been open so far. @type {Map<string, string>} */
   pays = new Map();
   /** The end of the betting window. */
@@ -322,10 +324,14 @@ export class Game extends EventTarget {
       isSkipped && words.did.skipped,
       isNewlyRemoved && !wasShooter && words.status.removed,
     ];
+    // A stake that is returned with a freed seat still counts for the score.
+    const isStake = (/** @type {{bet: string}} */ { bet }) =>
+      isTournament && !before.point && /^(dont_)?pass$/.test(bet);
+    const others = returned.filter((up) => !isStake(up));
     const sentences = [
       ...(isTournament ? [] : seating),
       hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && words.did.muted,
-      returned.length && say(words.did.returned, { bets: listOf(returned) }),
+      others.length && say(words.did.returned, { bets: listOf(others) }),
     ].filter(Boolean);
     if (sentences.length) this.tell(sentences.join(' '), true);
   }

@@ -136,6 +136,9 @@ function tournamentTurnOf(game, scene, entry, { seconds }) {
     : seat.hosting?.last_hand
       ? `${status.lastHand} ${advice}`
       : advice;
+  // Ready cannot be undone, and would give up a stake that is not offered yet.
+  const isEarly = !seat.point && (!game.night.isScored || (entry.due > seat.balance && !seat.on_table));
+  if (isEarly && turn.button === 'ready') return { sentence, button: 'stakeFirst' };
   if (seconds) return { sentence, button: game.isShooter ? 'rollSoon' : 'readySoon', values: { n: seconds } };
   return { ...turn, sentence, button: turn.button === 'isReady' ? 'waiting' : turn.button };
 }

@@ -168,10 +168,10 @@ export class Wagers extends EventTarget {
     void this.#commit([stake], message);
   }
 
-  /** Places the selected chip, or a tournament's stake on an empty line, or says why that is not possible. @param {string} bet */
+  /** Places the selected chip, or what is due of a tournament's stake, or says why that is not possible. @param {string} bet */
   place(bet) {
-    const isEmptyLine = /^(dont_)?pass$/.test(bet) && !this.stake('pass') && !this.stake('dont_pass');
-    const due = isEmptyLine ? entryOf(this.game)?.due : 0;
+    const opposite = { pass: 'dont_pass', dont_pass: 'pass' }[bet];
+    const due = opposite && !this.stake(opposite) && !this.sent(bet) ? entryOf(this.game)?.due : 0;
     if (due && due <= (this.choice(bet)?.maximum ?? 0)) return this.placeAgreed({ bet, amount: due });
     const amount = this.fit(bet, this.chip);
     if (!amount) return this.game.tell(this.obstacle(bet), true);

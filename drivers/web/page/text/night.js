@@ -92,6 +92,8 @@ export const words = {
     down: 'Down {chips}.',
     downEach: 'Down {chips} each.',
     level: 'Broke even.',
+    over: 'The tournament is over',
+    stale: 'These scores may not be the last. The host’s computer has the final ones.',
     champion: '{who} wins the tournament',
     score: 'Final score: {n}.',
     margin: 'Final score: {n}, ahead by {gap}.',

@@ -179,6 +179,7 @@ export const words = {
     readySoon: ['Ready', 'Automatic in {n}s'],
     rollSoon: ['Roll', 'Automatic in {n}s'],
     waiting: ['You’re ready', 'Waiting for the roll'],
+    stakeFirst: ['Ready', 'The stake comes first'],
     over: ['Finished', ''],
     readyFirst: ['Ready', 'Place a bet first'],
     isReady: ['You’re ready', 'Tap to stay ready'],

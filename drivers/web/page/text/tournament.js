@@ -8,7 +8,7 @@
 export const words = {
   header: {
     round: 'Round {round} · {n} of {each}',
-    onTv: 'Round {round} · {n} of {each} · stake {stake}',
+    onTv: 'Round {round} · come-out {n} of {each} · stake {stake}',
     last: 'Last come-out',
     lastOnTv: 'Last come-out · stake {stake}',
     over: 'Final scores',
@@ -18,7 +18,7 @@ export const words = {
   waysLabel: 'Bet your stake',
   /** Each way's name, its bet, and its explanation. */
   ways: {
-    cautious: ['Cautious', '{n} on\nPass', 'You win on a 7 or 11 now, or if the point comes again before a 7.'],
+    cautious: ['Cautious', '{n} on\nPass', 'You win on a {naturals} now, or if the point comes again before a 7.'],
     bold: [
       'Bold',
       '{n} on Pass,\nthen odds',
@@ -35,7 +35,7 @@ export const words = {
     late: 'You join with {n}, after missing the first stakes.',
     round: 'Round {round}: the stake is now {stake}',
     last: 'The last come-out',
-    chase: 'Go for it: {n} on Pass',
+    naturals: ['7 or 11', '7'],
   },
   noPlace: 'You missed over half of the come-outs, so you play for fun, without a place.',
   need: {
@@ -63,6 +63,7 @@ export const words = {
     dont: 'Hope for no 7 or 11.',
     passPoint: 'You need {point} before 7.',
     dontPoint: 'You need 7 before {point}.',
+    stillCounts: 'Your stake was returned, but counts for your score.',
     stakes: 'The stake is {n}. Waiting for {who}.',
   },
 };

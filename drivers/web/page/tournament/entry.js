@@ -20,10 +20,10 @@ export const lineOf = (bets) =>
   bets.reduce((sum, { bet, amount }) => sum + (bet === 'pass' ? amount : bet === 'dont_pass' ? -amount : 0), 0);
 
 /** Returns `null` in an ordinary night, and for anybody who is not a member. @param {Game} game */
-export function entryOf({ night: { record, tournament, isScored }, seat }) {
+export function entryOf({ night: { record, tournament, isScored }, seat, isGuest }) {
   if (!record || !tournament || !seat || seat.player === record.host) return null;
   const { player, point } = seat;
-  const isMember = record.night.overall.players.some(({ key }) => key === player);
+  const isMember = !isGuest && record.night.overall.players.some(({ key }) => key === player);
   if (!isMember && !scoreOf(tournament, player)) return null;
   const [own, stake, left] = [scoreOrEntry(tournament, player, point), stakeOf(tournament), comeOutsLeft(tournament)];
   return {
@@ -39,11 +39,17 @@ export function entryOf({ night: { record, tournament, isScored }, seat }) {
 }
 
 /** What the player needs, if this is the last come-out and they have a rival. @param {Game} game @param {Entry} entry */
-export function lastNeedOf({ night, seat }, entry) {
+export function lastNeedOf({ night, seat, rules }, entry) {
   const rival = entry.left === 1 && entry.hasPlace && night.ranked.find(({ place, isYou }) => place && !isYou);
   if (!rival || !seat) return null;
   const allowed = seat.choices.find(({ bet }) => bet === 'pass')?.maximum ?? 0;
-  return needOf(entry.score, rival, entry.stake, Math.min(entry.limit - seat.on_table, seat.balance, allowed));
+  return needOf(
+    entry.score,
+    rival,
+    entry.stake,
+    Math.min(entry.limit - seat.on_table, seat.balance, allowed),
+    rules.crapless,
+  );
 }
 
 /** The line under the dice. @param {Game} game @param {Entry} entry @param {string} waiting Whom the table waits for. */
@@ -55,8 +61,9 @@ export function adviceOf(game, entry, waiting) {
   if (due && bets.some(({ bet }) => bet === 'pass' || bet === 'dont_pass')) return say(status.short, values);
   if (due > balance) return say(onTable ? status.tiedUp : score <= stake ? status.awaitsChips : status.tooFew, values);
   if (due) return say(score < stake ? status.broke : status.due, values);
-  const line = lineOf(bets);
+  const freed = entry.tournament.freed?.find((it) => it.player === game.seat?.player && !it.is_over);
+  const line = lineOf(bets) || (freed?.line ?? 0);
   if (!point) return lastNeedOf(game, entry)?.fact ?? `${line > 0 ? status.pass : status.dont} ${waiting}`;
   const hope = line > 0 ? status.passPoint : line < 0 ? status.dontPoint : left > 1 ? status.next : '';
-  return `${say(hope, values)} ${waiting}`.trim();
+  return `${say(hope, values)} ${line === lineOf(bets) ? waiting : status.stillCounts}`.trim();
 }

@@ -15,14 +15,16 @@ const text = words.need;
  * @param {{name: string, score: number}} rival The best other player with a place.
  * @param {number} stake
  * @param {number} maximum The largest line bet that the player can make, and that counts in full.
- * @returns {{fact: string, advice: string, bet?: number}} `bet` overtakes a rival who wins the stake.
+ * @param {boolean} [isCrapless] Such a table has no other side.
+ * @returns {{fact: string, advice: string, bet?: number}} `bet` is the amount in the advice.
  */
-export function needOf(score, rival, stake, maximum) {
+export function needOf(score, rival, stake, maximum, isCrapless = false) {
   const gap = rival.score - score;
   const phrase = (/** @type {string} */ sentence, n = 0) => say(sentence, { name: rival.name, n: chips(n) });
   if (gap < 0) return { fact: phrase(text.ahead, -gap), advice: phrase(-gap > 2 * stake ? text.safe : text.cover) };
   const fact = phrase(gap ? text.behind : text.level, gap + 1);
   const [bet, opposite] = [gap + stake + 1, Math.max(gap - stake + 1, stake)];
   if (bet <= maximum) return { fact, advice: phrase(text.outbid, bet), bet };
-  return { fact, advice: phrase(opposite <= maximum ? text.oppose : text.longShot, opposite) };
+  if (opposite <= maximum && !isCrapless) return { fact, advice: phrase(text.oppose, opposite), bet: opposite };
+  return { fact, advice: phrase(text.longShot) };
 }

@@ -136,23 +136,31 @@ export class Ways {
     const rows = game.night.ranked.filter(({ isYou }, index) => isYou || index < LEADERS);
     const need = lastNeedOf(game, entry);
     const title = isFirst ? text.first : left === 1 ? text.last : text.round;
-    const chase = { id: 'way-chase', type: 'button', onclick: () => this.#bet('cautious', need?.bet) };
+    const chase = (/** @type {Way} */ way) =>
+      h(
+        'button',
+        { id: `chase-${way}`, type: 'button', onclick: () => this.#bet(way, need?.bet) },
+        say(words.ways[way][1] ?? '', { n: chips(need?.bet ?? 0) }),
+      );
     redraw(this.#card, [entry, rows, need], () => [
       h('h3', { id: 'stake-title' }, say(title, { round: roundOf(tournament), stake: chips(stake) })),
       !entry.hasPlace && h('p', {}, words.noPlace),
       need && h('p', { id: 'stake-need' }, h('b', {}, need.fact), ' ', need.advice),
-      need?.bet && h('button', chase, say(text.chase, { n: chips(need.bet) })),
-      ...(isFirst ? introductionOf(entry, this.#ways) : [standingsOf(rows)]),
+      need?.bet && h('div', { id: 'chase' }, ...this.#ways.filter((way) => way !== 'bold').map(chase)),
+      ...(isFirst ? introductionOf(entry, this.#ways, game.rules) : [standingsOf(rows)]),
     ]);
     return true;
   }
 }
 
-/** @param {Entry} entry @param {Way[]} ways */
-function introductionOf({ skipped, score, stake, hasPlace }, ways) {
+/** @param {Entry} entry @param {Way[]} ways @param {{crapless?: boolean}} rules */
+function introductionOf({ skipped, score, stake, hasPlace }, ways, { crapless = false }) {
   const items = ways.flatMap((way) => {
     const [name, , how = ''] = words.ways[way];
-    return [h('dt', {}, name), h('dd', {}, say(how, { odds: chips(ODDS * stake) }))];
+    return [
+      h('dt', {}, name),
+      h('dd', {}, say(how, { odds: chips(ODDS * stake), naturals: text.naturals[Number(crapless)] ?? '' })),
+    ];
   });
   return [
     skipped > 0 && hasPlace && h('p', {}, say(text.late, { n: chips(score) })),
