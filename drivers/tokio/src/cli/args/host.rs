@@ -15,9 +15,8 @@ use crate::cli::host::director::decide::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
-  bitcraps host friday --buy-in 500 --min 5 --as anna
   bitcraps host friday --buy-in 500 --tournament    # three rounds, and a winner in 20 minutes
-  bitcraps host --approve --private --bots 2
+  bitcraps host --approve --private --bots 2 --min 5 --as anna
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run
 `bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
@@ -66,7 +65,7 @@ pub(crate) struct Host {
     pub(crate) bank: Option<u64>,
     #[command(flatten)]
     pub(crate) house: HouseOptions,
-    /// Play a tournament: equal chips, and three rounds of N come-outs (8) with a rising stake
+    /// Play three rounds of N come-outs (8), with a rising stake
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "8", conflicts_with_all = ["rolls", "rebuys"])]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
