@@ -111,6 +111,22 @@ impl GroupClaim {
         Ok(self.reported)
     }
 
+    /// Reads the game once, and resumes a claim that found the link full or expired if that has
+    /// changed. Returns whether [`advance`](Self::advance) has a further state.
+    #[doc(hidden)]
+    pub async fn resume(&mut self) -> bool {
+        let is_blocked = |state| matches!(state, ClaimState::Full | ClaimState::Expired);
+        if !self.reported.is_some_and(is_blocked) {
+            return false;
+        }
+        let has_changed = match self.step().await {
+            Ok(Step::Claim) => true,
+            Ok(Step::Report(state)) => !is_blocked(state),
+            Ok(Step::Retry) | Err(_) => false,
+        };
+        self.reported.take_if(|_| has_changed).is_some()
+    }
+
     /// Adds the details to the state that [`advance`](Self::advance) has just returned.
     #[doc(hidden)]
     pub fn report(&self, state: ClaimState) -> ClaimReport {

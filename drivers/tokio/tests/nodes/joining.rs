@@ -19,6 +19,8 @@ async fn mistyped_codes_are_explained_before_any_search() {
         ("3333-3333-333O", "never contain \"O\""),
         ("3333-3333-333", "not 11"),
         ("K7HM-3XPD", "for browsers"),
+        ("127.0.0.1:7713 K7HM-3XPD", "the host's whole link"),
+        ("http://127.0.0.1:7713/K7HM-3XPD", "the host's whole link"),
         ("3333 3333 3333 --bluetooth off", "only over Bluetooth"),
         ("friday", "the ticket "),
     ] {

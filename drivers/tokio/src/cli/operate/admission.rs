@@ -18,6 +18,8 @@ use bitcraps_tokio::ticket::RoutedTicket;
 use crate::cli::exit::Usage;
 use crate::cli::output::aside;
 
+const NO_TICKET: &str = "the ticket is missing: `join` needs the host's whole link, which the host \
+    gets by typing `link`. The short address and code on the host's screen are for browsers";
 const SEARCHING: &str = "searching for the game over Bluetooth, for up to two minutes";
 
 /// Returns the ticket that `text` stands for, and its genesis if that is in `file` or came with it.
@@ -33,6 +35,9 @@ pub(super) async fn resolve(
         (Err(_), Ok(code)) => redeem(config, code).await?,
         (Err(ArmorError::Prefix(_)), Err(typo)) if typo != RadioCodeError::Unrelated => {
             bail!(Usage(format!("{typo}")))
+        }
+        (Err(ArmorError::Prefix(_)), Err(_)) if !text.to_lowercase().contains("ticket") => {
+            bail!(Usage(NO_TICKET.into()))
         }
         (Err(error), Err(_)) => bail!(Usage(format!("the ticket {error}"))),
     };

@@ -8,14 +8,17 @@ use bitcraps_tokio::runtime::{ClaimState, GroupClaim, Running};
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::cli::output::{Output, aside, plain};
+use crate::cli::output::{Output, aside, labels, plain};
 
-/// The interval for checking whether the account exists.
+/// The interval for checking whether the account exists, or the link has been renewed.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const NO_NAME: &str = "you have no name yet; to choose one, run there: bitcraps name NAME";
 
 /// The steps that remain. A failed one is reported, and does not stop the node.
 pub(super) struct Arrival {
     claim: Option<GroupClaim>,
+    /// The reason why the claim waits for the host to renew the link.
+    obstacle: Option<ClaimState>,
     name: Option<String>,
     client: Client,
     address: String,
@@ -31,16 +34,21 @@ impl Arrival {
         });
         let client = Client::new(running.data_dir()).with_retries(10);
         let address = running.address().to_string();
-        let mut arrival = Self { claim, name, client, address, output };
+        let mut arrival = Self { claim, obstacle: None, name, client, address, output };
         arrival.advance_claim().await;
         arrival.set_name().await;
         arrival
     }
 
-    /// Waits for the host's approval, and for an account to name.
+    /// Waits for the host's approval or renewal of the link, and for an account to name.
     pub(super) async fn finish(mut self) {
-        while self.claim.is_some() {
-            self.advance_claim().await;
+        while let Some(claim) = &mut self.claim {
+            if self.obstacle.is_none() || claim.resume().await {
+                self.advance_claim().await;
+            } else {
+                sleep(POLL_INTERVAL).await;
+            }
+            self.set_name().await;
         }
         while self.name.is_some() {
             sleep(POLL_INTERVAL).await;
@@ -59,20 +67,37 @@ impl Arrival {
             return;
         };
         let report = claim.report(state);
+        let can_renew =
+            matches!(state, ClaimState::Full | ClaimState::Expired) && !report.at_member_limit;
+        if std::mem::replace(&mut self.obstacle, can_renew.then_some(state)) == Some(state) {
+            return;
+        }
         let words = || match state {
             ClaimState::Joined { table, .. } => {
-                format!("{state}; play with: bitcraps play {table}")
+                format!("{state}; in another terminal, play with: bitcraps play {table}")
             }
             // A returning node may not have caught up with tonight's table yet.
-            ClaimState::Member { .. } => format!("{state}; play with: bitcraps play"),
+            ClaimState::Member { .. } => {
+                format!("{state}; in another terminal, play with: bitcraps play")
+            }
             ClaimState::Waiting if self.name.is_none() => {
                 format!("{state}; show who you are with: bitcraps name NAME")
             }
+            _ if can_renew => format!("{report}. Leave this running, and it joins by itself"),
             _ => report.to_string(),
         };
         if let Err(error) = self.output.answer(&json!({ "game": report }), words) {
             tracing::debug!(%error, "cannot write to standard output");
         }
+        if state.is_member() && !self.output.json && self.name.is_none() && self.is_unnamed().await
+        {
+            aside(NO_NAME);
+        }
+    }
+
+    async fn is_unnamed(&self) -> bool {
+        let Ok(status) = self.client.status().await else { return false };
+        !labels::has_name(&status.peer, &labels::label(&self.client, &status.peer).await)
     }
 
     /// Sets the name if the account exists.
