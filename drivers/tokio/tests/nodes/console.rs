@@ -5,7 +5,7 @@ use bitcraps_tokio::api_client::Client;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::timeout;
 
-use crate::cli::BITCRAPS;
+use crate::cli::{BITCRAPS, json, run, text};
 use crate::cluster::{TIMEOUT, free_place, until};
 use crate::night::Terminal;
 use crate::support::has;
@@ -140,4 +140,41 @@ async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
     terminal.wait_for("54th line").await;
     terminal.press(&["resume", "Enter"]).await;
     terminal.wait_for("resumed table 1").await;
+}
+
+#[tokio::test]
+async fn host_hears_of_a_full_or_expired_link_and_a_waiting_guest_joins_after_its_renewal() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let hosting = format!("host --players 1 --lobby --min 5 --web off --listen {}", free_place());
+    let mut host = Terminal::start(directory, "host", &Vec::from_iter(hosting.split(' ')));
+    let link = host.prints("ticket3").await.trim().to_owned();
+    let rules = host.prints("house rules: standard, minimum 5,").await;
+    let mary = Terminal::join(directory, "Mary Ann 🎲", &link, &[]);
+    host.prints("The link is full. To admit new players, type: invite").await;
+    host.prints("in the lobby: Mary Ann").await;
+    let ben = Terminal::join(directory, "ben", &link, &[]);
+    ben.prints("this game is full").await;
+    for command in [&["status"][..], &["game", "show"], &["doctor"]] {
+        let shown = text(&run(&mary.home, command).await.stdout);
+        for expected in [rules.split_once(": ").unwrap().1, "full, 1 of 1 place taken"] {
+            assert!(shown.contains(expected), "no {expected} in:\n{shown}");
+        }
+    }
+    let status = json(&mary.home, &["status"]).await;
+    assert_eq!(status["chips"], 1_000);
+    assert_eq!(status["night"]["link"]["state"], "full");
+    let printed = host.take_output();
+    let counts = ["The link is full", "type: start"].map(|text| printed.matches(text).count());
+    assert_eq!(counts, [1, 1], "{printed}");
+
+    host.types("invite --players 2").await;
+    ben.prints("your name is ben").await;
+    host.types("say it's Ben's turn").await;
+    host.types("say").await;
+    host.prints("you: it's Ben's turn").await;
+    host.types("kick mary ann").await;
+    host.prints("removed Mary Ann 🎲").await;
+    host.types("invite --expires 10s").await;
+    host.prints("The link has expired").await;
 }

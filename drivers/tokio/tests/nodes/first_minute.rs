@@ -7,7 +7,7 @@ use rustix::process::Signal;
 
 use crate::cli::blocking::run;
 use crate::cli::{BITCRAPS, text};
-use crate::cluster::block_until;
+use crate::cluster::{block_until, free_place};
 use crate::process::Process;
 use crate::support::has;
 use crate::terminal::Terminal;
@@ -42,6 +42,42 @@ fn practice_is_kept_out_of_the_default_directory_as_in_the_readme() {
         let printed = text(&output.stdout) + &text(&output.stderr);
         assert!(printed.contains(hint), "{command}: {printed}");
     }
+}
+
+#[tokio::test]
+async fn practice_prints_one_link_and_a_guest_gets_no_log_of_connections() {
+    if !has("tmux", "the screen of a practice game") {
+        return;
+    }
+    let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let start = async |index: usize, arguments: &str, last: &str| {
+        let directory = directories[index].path();
+        let terminal = Terminal::open(directory).await;
+        // Without a search path, no browser is opened.
+        let program =
+            format!("PATH=/nonexistent exec {BITCRAPS} --data-dir {}/home", directory.display());
+        terminal
+            .press(&[
+                &format!("{program} {arguments} --lan off --listen {}", free_place()),
+                "Enter",
+            ])
+            .await;
+        terminal.wait_for(last).await;
+        terminal
+    };
+    let history = ["capture-pane", "-p", "-J", "-S", "-"];
+    let host = start(0, &format!("host --bots 1 --open --web {}", free_place()), "Type help").await;
+    let printed = host.tmux(&history).await;
+    let shown = ["#host=", "#ticket", "passphrase", "leaked", "▀"].map(|it| printed.contains(it));
+    assert_eq!(shown, [true, false, false, false, false], "{printed}");
+
+    host.press(&["link", "Enter"]).await;
+    host.wait_for("places left").await;
+    let printed = host.tmux(&history).await;
+    let link = printed.split_whitespace().find(|word| word.contains("#ticket")).unwrap();
+    let guest = start(1, &format!("join '{link}'"), "you are in the game").await;
+    let printed = guest.tmux(&history).await;
+    assert!(!printed.contains(" connected"), "{printed}");
 }
 
 #[tokio::test]

@@ -35,6 +35,11 @@ impl Terminal {
 
     pub(crate) fn spawn(name: &'static str, home: PathBuf, mut command: Command) -> Self {
         command.args(["--lan", "off", "--log", "error"]);
+        Self::attach(name, home, command)
+    }
+
+    /// Runs any command, such as one that talks to the node in `home`.
+    pub(crate) fn attach(name: &'static str, home: PathBuf, mut command: Command) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut process = command.spawn().unwrap();
         let printed = Arc::default();

@@ -5,13 +5,14 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use bitcraps_host::api::OperationRequest;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
 use crate::cli::{BITCRAPS, command, fails, text};
-use crate::cluster::{TIMEOUT, free_place};
+use crate::cluster::{TIMEOUT, free_place, until};
 use crate::night;
 use crate::process::send_sigterm;
 use crate::support::has;
@@ -230,4 +231,82 @@ async fn terminals_go_from_the_lobby_to_a_rematch() {
     guest.press(&["Enter"]).await;
     guest.wait_for("Lobby of night 2").await;
     guest.wait_for("Here (1): you").await;
+}
+
+#[tokio::test]
+async fn guest_chooses_a_name_and_sees_the_standings_while_the_host_has_stopped() {
+    if !has("tmux", "a stop of the host in a terminal") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let hosting = format!("host --lobby --no-qr --web off --listen {}", free_place());
+    let hosting = Vec::from_iter(hosting.split(' '));
+    let mut host = night::Terminal::start(directory.path(), "host", &hosting);
+    let link = host.prints("ticket3").await;
+    let joining = ["join", link.trim(), "--light", "--listen", "off"];
+    let maya = night::Terminal::start(directory.path(), "maya", &joining);
+    maya.prints("in another terminal").await;
+    maya.prints("you have no name yet").await;
+    let guest = Terminal::open(&maya.home).await;
+    guest.press(&[&format!("{BITCRAPS} --data-dir {} play", maya.home.display()), "Enter"]).await;
+    guest.wait_for("Lobby of night 1").await;
+    guest.wait_for("Press n to choose your name").await;
+    guest.press(&["n", "maya", "Enter"]).await;
+    guest.wait_for("Your name: final").await;
+
+    host.types("quit").await;
+    let picture = guest.wait_for("The host has stopped.").await;
+    assert!(picture.starts_with(" Standings"), "{picture}");
+    host.process.wait().await.unwrap();
+    let _host = night::Terminal::start(directory.path(), "host", &hosting);
+    guest.wait_for("Lobby of night 1").await;
+}
+
+#[tokio::test]
+async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
+    let directory = tempfile::tempdir().unwrap();
+    let hosting = format!("host --buy-in 500 --no-qr --web off --listen {}", free_place());
+    let mut host =
+        night::Terminal::start(directory.path(), "host", &Vec::from_iter(hosting.split(' ')));
+    let link = host.prints("ticket3").await;
+    let maya = night::Terminal::join(directory.path(), "maya", link.trim(), &[]);
+    host.prints("maya has joined").await;
+    host.types("tournament 1").await;
+    host.prints("A stake that you skip counts as lost.").await;
+    let mut play =
+        night::Terminal::attach("play", maya.home.clone(), command(&maya.home, &["play"]));
+    play.types("sit").await;
+    play.prints("A stake that you skip counts as lost.").await;
+    until("maya sits", async || host.client.table(1).await.unwrap().shooter).await;
+    host.types("start").await;
+    play.prints("Round 1 of 3, come-out 1 of 1, stake 10; score 500, limit 500.").await;
+    assert!(fails(&maya.home, &["rebuy"]).await.contains("a tournament has no re-buys"));
+
+    let player = maya.key().await;
+    let remove = OperationRequest::Remove { table: 1, player: player.clone() };
+    for operation in [remove, OperationRequest::Readmit { table: 1, player }] {
+        host.client.execute(operation, |_| {}).await.unwrap();
+        maya.catches_up_with(&host).await;
+    }
+    play.prints("Taking your seat again.").await;
+    until("maya sits again", async || maya.client.table(1).await.unwrap().shooter).await;
+    for (round, stake) in [(1, 10), (2, 25), (3, 50)] {
+        host.prints(&format!("Round {round}: the stake is {stake}.")).await;
+        play.prints(&format!("Round {round} of 3")).await;
+        play.types("stake").await;
+        play.prints(&format!("{stake} more on pass")).await;
+        until("the stake is decided", async || {
+            // The last roll closes the table, which `roll` may report as an error.
+            command(&maya.home, &["roll", "1"]).output().await.unwrap();
+            maya.client.table(1).await.ok().is_none_or(|it| it.bets.is_empty()).then_some(())
+        })
+        .await;
+    }
+    let winner = host.prints("maya wins the tournament with").await;
+    play.prints(&winner).await;
+    assert!(!play.take_output().contains("removed you"));
+    let score = winner.rsplit(' ').next().unwrap();
+    assert!(host.runs(&["standings", "--nights"]).await.ends_with(&format!("maya, score {score}")));
+    let csv = host.runs(&["standings", "--tonight", "--csv", "--wide"]).await;
+    assert!(csv.lines().nth(1).unwrap().ends_with(&format!(",1,0,{score},0")), "{csv}");
 }

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use bitcraps_host::api::night::Tournament;
 use clap::{Args, Subcommand};
 
 use super::{Change, any_chips};
 
-/// Appended to the help of `game`.
+/// Appended to the long help of `game`.
 pub(super) const EXAMPLES: &str = "\
-Example: bitcraps game rebuy anna       pay anna the usual buy-in
-
-More examples:
+Examples:
+  bitcraps game rebuy anna              pay anna the usual buy-in
   bitcraps game show                    the invitation and the open requests
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
@@ -27,7 +27,12 @@ Net is the result of the bets decided at the game's table; with the bank's, it a
 Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
 tables and earlier nights. Received chips came from transfers and other tables that night.
 Only players who bet by the last counted roll get a place, and the host's account never does.
+In a tournament, the score decides the place, and missed is the sum of the stakes that were not bet.
 --night and --nights also work while the node is stopped.";
+
+/// The way to a rematch on other terms.
+pub(crate) const OTHER_RULES: &str = "Before `again`, you can change goal, rebuys and tournament. \
+    For other house rules, quit and start `host` with --min, --odds or --rules.";
 
 /// The subcommands of `game`. Only the tools need a running node.
 #[derive(Debug, Subcommand)]
@@ -78,7 +83,7 @@ pub(crate) struct GameRestore {
 /// The host's tools.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Game {
-    /// Show the game: its table, invitation and open requests
+    /// Show the game: its rules, players, invitation and open requests
     Show(Host),
     /// Let a waiting player in; the invitation pays the buy-in
     Admit {
@@ -134,7 +139,14 @@ pub(crate) enum Game {
     /// End the night with the hand in which this many rolls are reached
     Goal {
         /// The number of rolls since the night began, or off
+        #[arg(value_parser = rolls)]
         rolls: NumberOrOff,
+    },
+    /// Make the night a tournament before its first roll, or the next one after the close
+    Tournament {
+        /// on, off, or the number of come-outs in each of the three rounds (on: 8)
+        #[arg(value_name = "on|off|N", value_parser = come_outs)]
+        come_outs: NumberOrOff,
     },
     /// Limit the re-buys that each player can get per night
     Rebuys {
@@ -147,6 +159,7 @@ pub(crate) enum Game {
         count: u8,
     },
     /// Play again: begin the next night once the table has closed
+    #[command(after_help = OTHER_RULES)]
     Again {
         /// Wait in the lobby until `start`, as every night of `host --lobby` does
         #[arg(long)]
@@ -214,6 +227,7 @@ impl Game {
             | Self::Decline(_)
             | Self::Rebuy { .. }
             | Self::Goal { .. }
+            | Self::Tournament { .. }
             | Self::Rebuys { .. }
             | Self::Bots { .. }
             | Self::Start
@@ -239,6 +253,35 @@ impl FromStr for NumberOrOff {
             return Ok(Self(None));
         }
         text.parse().map(|number| Self(Some(number))).map_err(|_| "give a whole number, or off")
+    }
+}
+
+fn rolls(text: &str) -> Result<NumberOrOff, &'static str> {
+    text.parse()
+        .map_err(|_| "give a number of rolls, or off. To end at a certain time, use last-hand then")
+}
+
+fn come_outs(text: &str) -> Result<NumberOrOff, &'static str> {
+    if text.eq_ignore_ascii_case("on") {
+        return Ok(NumberOrOff(Some(Tournament::COME_OUTS)));
+    }
+    text.parse().map_err(|_| "give on, off, or the number of come-outs in each round")
+}
+
+/// Joins the words of a name that was typed without quotes, as in `rebuy Mary Ann 200`.
+pub(crate) fn join_name(words: &mut Vec<String>) {
+    const COMMANDS: [&str; 8] =
+        ["admit", "decline", "rebuy", "remove", "readmit", "mute", "unmute", "forget"];
+    let Some(command) = words.first().filter(|word| COMMANDS.contains(&word.as_str())) else {
+        return;
+    };
+    let mut end = words.iter().position(|word| word.starts_with('-')).unwrap_or(words.len());
+    if command == "rebuy" && any_chips(&words[end - 1]).is_ok() {
+        end -= 1;
+    }
+    if end > 2 {
+        let name = words[1..end].join(" ");
+        words.splice(1..end, [name]);
     }
 }
 
@@ -318,7 +361,7 @@ pub(crate) struct Standings {
     /// Print CSV, for a spreadsheet
     #[arg(long, conflicts_with = "json")]
     pub(crate) csv: bool,
-    /// Add the columns place and received to the CSV
+    /// Add the columns place and received to the CSV, and for a tournament score and missed
     #[arg(long, requires = "csv")]
     pub(crate) wide: bool,
     #[command(flatten)]

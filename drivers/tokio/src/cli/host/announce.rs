@@ -2,6 +2,7 @@
 
 pub(super) mod bluetooth;
 mod layout;
+pub(super) mod practice;
 
 use anyhow::ensure;
 use bitcraps_host::api::night::NightPlan;
@@ -15,6 +16,7 @@ use serde::Serialize;
 
 use self::bluetooth::BluetoothInvitation;
 use self::layout::{INDENT, Layout};
+use super::game::condition::Condition;
 use super::{game, invite, night, reach};
 use crate::cli::exit::refusal;
 use crate::cli::output::qr::Qr;
@@ -36,6 +38,8 @@ Keys      This computer stores your key, and spare keys for players in browsers.
 
 const NO_LOCAL_LINK: &str = "For a private link to the host's tools, run this where no guest can \
                              see it: bitcraps game host-link --remote";
+const LOST_LINK: &str =
+    "The link still admits, but its secret is lost. To admit new players, type: invite";
 const PLAY_IN_TERMINAL: &str = "To play in another terminal, run: bitcraps play";
 const TV_BY_CODE: &str = "For a TV, type the code in its browser, then choose \"Show on this TV\".";
 const TV_BY_LINK: &str = "To show the game on a TV, open the link there with &tv appended.";
@@ -143,15 +147,16 @@ pub(super) async fn announce(
     });
     let qr = qr.and_then(|qr| qr.inspect_err(|error| aside(&format!("warning: {error}"))).ok());
     let invitation = how_to_join(&view, page.is_some(), qr.is_some()).filter(|_| is_for_phones);
+    let condition = Condition::fetch(&client, &game).await;
     let mut layout = Layout {
         details: details(&view, &game, is_new, private.as_ref(), running.page_url().is_some()),
         invitation: invitation.into_iter().collect(),
         qr,
-        status: bluetooth.chain(terms_line(&view, &game)).chain(notes).collect(),
-        next_steps: next_steps(private.is_some()),
+        status: bluetooth.chain(terms_line(&view, &game, &condition)).chain(notes).collect(),
+        terms: condition.terms,
+        next_steps: next_steps(private.is_some(), game.is_in_lobby()),
     };
-    layout.status.extend(game::plan::is_contest(&game).then(|| game::plan::terms(&game)));
-    layout.status.extend(game.is_in_lobby().then(|| game::plan::HOW_TO_START.into()));
+    layout.details.splice(1..1, condition.house_rules.map(|it| format!("house rules: {it}")));
     layout.status.extend(private.is_none().then(|| PLAY_IN_TERMINAL.into()));
     layout.print(session.output)?;
     Ok(view.host_link)
@@ -228,10 +233,10 @@ fn how_to_join_by_code(name: &str, address: &str, code: &str, has_qr: bool) -> S
     )
 }
 
-fn next_steps(has_host_link: bool) -> Vec<String> {
+fn next_steps(has_host_link: bool, is_in_lobby: bool) -> Vec<String> {
     let play = has_host_link.then_some("To play in your browser, type: host-link");
     let others = [
-        "To end the night, type: last-hand",
+        if is_in_lobby { game::plan::HOW_TO_START } else { "To end the night, type: last-hand" },
         "Type help for the host's commands.",
         "Ctrl-C stops; all chips are kept.",
     ];
@@ -239,27 +244,16 @@ fn next_steps(has_host_link: bool) -> Vec<String> {
 }
 
 /// Returns the invitation's terms in one line, or why it admits nobody.
-fn terms_line(view: &Announcement, game: &GameView) -> Option<String> {
+fn terms_line(view: &Announcement, game: &GameView, condition: &Condition) -> Option<String> {
     let invitation = game.invitation.as_ref()?;
     if let Some(advice) =
         game::room::advice(game).filter(|_| view.link.is_some() && !invitation.expired)
     {
         return Some(advice);
     }
-    let obstacle = match invitation.places.saturating_sub(invitation.taken) {
-        _ if invitation.revoked => "was revoked",
-        _ if invitation.expired => "has expired",
-        0 => "is full",
-        _ if view.link.is_none() => "still admits, but its secret is lost",
-        free => {
-            return Some(format!(
-                "{free} {} left, {} each, until {}{}",
-                if free == 1 { "place" } else { "places" },
-                quantity(invitation.buy_in, "chip"),
-                game::text::local_time(invitation.expires_ms),
-                if invitation.needs_approval { ", with approval" } else { "" }
-            ));
-        }
-    };
-    Some(format!("The link {obstacle}. To admit new players, type: invite"))
+    let link = condition.link.as_ref()?;
+    Some(link.advice().unwrap_or_else(|| match view.link {
+        Some(_) => link.to_string(),
+        None => LOST_LINK.into(),
+    }))
 }

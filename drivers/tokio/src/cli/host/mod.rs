@@ -39,7 +39,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Identity, Running};
 use tokio::sync::watch;
 
-use self::announce::announce;
+use self::announce::{announce, practice};
 use self::console::Console;
 use self::director::{Driver, decide};
 use self::night::{Night, Rematch};
@@ -90,6 +90,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     if !data_dir.has_genesis() {
         night::check_first(&host, &data_dir, &rules, SUPPLY)?;
     }
+    let is_practice = practice::applies(&host, &name, session.output);
     let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {
         let start = Start { hosts: true, accepts_loss: host.accept_lost_journal };
@@ -136,7 +137,11 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)
                     .await?;
             let _bots = bots::start(running, &session.client, driver.bots(), &humans);
-            if let Some(link) = announce().await?.filter(|_| host.open) {
+            let mut link = if is_practice { practice::announce(session).await? } else { None };
+            if link.is_none() {
+                link = announce().await?;
+            }
+            if let Some(link) = link.filter(|_| host.open) {
                 shell::open_in_browser(&link);
             }
             // Before the QR code, it would scroll out of sight.
@@ -171,7 +176,9 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let accepts_loss = host.accept_lost_journal || is_restored;
     let stop = async |running: &Running| stop::report(&config, session, running).await;
     let is_first = !data_dir.has_genesis();
-    node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, stop).await?;
+    let output = session.output;
+    node::serve_with(config.clone(), accepts_loss, is_practice, output, prepare, work, stop)
+        .await?;
     // The QR code has pushed the start's note out of sight.
     if is_first && let Some(note) = advice::guide(&data_dir).unjoined_note() {
         aside(&note.to_string());

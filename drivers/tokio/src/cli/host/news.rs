@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::game::page::word;
-use super::game::{plan, room};
+use super::game::{plan, room, tournament};
 use super::key_requests::KeyRequests;
 use super::received::Reports;
 use super::standings::{self, Period};
@@ -127,8 +127,11 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     if now.table_name.is_none() && before.is_some_and(|before| before.table_name.is_some()) {
         lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
         lines.extend(standings::lines(now, Period::Tonight));
+        lines.extend(tournament::winner(now));
         lines.push("Type again to play another night, or quit to stop.".into());
-        lines.push("For a rematch with equal chips, type: again --equal-chips".into());
+        if now.tournament().is_none() {
+            lines.push("For a rematch with equal chips, type: again --equal-chips".into());
+        }
     }
     lines
 }

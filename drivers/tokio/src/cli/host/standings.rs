@@ -17,8 +17,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::director;
-use super::game::find;
 use super::game::text::local_time;
+use super::game::{find, tournament};
 use crate::cli::args::game::Standings;
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, signed};
@@ -32,7 +32,7 @@ const HOST: &str = "host";
 const KEY_DIGITS: usize = 8;
 /// The time limit for searching the history, which a node may still be indexing.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(5);
-const COLUMNS: [&str; 11] = [
+const COLUMNS: [&str; 13] = [
     "period",
     "kind",
     "rank",
@@ -44,9 +44,15 @@ const COLUMNS: [&str; 11] = [
     "net",
     "place",
     "received",
+    "score",
+    "missed",
 ];
 /// The number of columns without `--wide`. Scripts rely on `net` being the last.
 const NARROW_COLUMNS: usize = 9;
+/// The number of columns with `--wide`, unless a tournament is among the nights.
+const UNSCORED_COLUMNS: usize = 11;
+const EQUAL_CHIPS: &str =
+    "Everybody was topped up to equal chips; buy-ins are only what the host added.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Period {
@@ -78,7 +84,10 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
     let game = with_bettors(&session.client, game).await;
     let is_past = nights || night.is_some() || game.round.is_none();
     if is_past && !session.output.json && !director::stored::exists(session.client.data_dir()) {
-        aside("note: only the host's computer keeps a record of latecomers and received chips");
+        aside(
+            "note: only the host's computer keeps a record of latecomers and received chips, and \
+             a tournament's final scores",
+        );
     }
     if nights {
         return print_nights(session, game, csv).await;
@@ -207,6 +216,13 @@ async fn print_nights(session: &Session, game: GameView, csv: Option<usize>) -> 
             let players = ranking(game, Period::Tonight);
             let best = players.first().filter(|row| row.place.is_some() && row.net > 0);
             let best = best.map(|row| format!("{} {}", name(game, row), signed(row.net)));
+            let best = if is_scored(&game.tonight) {
+                tournament::leaders(game).map(|(names, score)| {
+                    format!("{}, score {}", names.join(" and "), tournament::score(score))
+                })
+            } else {
+                best
+            };
             let started = local_time(timeline.local_ms(game.started_ms));
             let line = format!("{:>5}  {started}  {:>7}", game.night, players.len());
             best.map_or_else(|| line.clone(), |best| format!("{line}  {best}"))
@@ -258,12 +274,14 @@ impl Period {
 /// dash, so no name can pass for the bank.
 pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     let view = period.of(game);
-    let mut rows = vec![["#", "player", "buy-ins", "chips", "net", ""].map(str::to_owned)];
+    let mut rows =
+        vec![["#", "player", "buy-ins", "chips", "net", "score", "missed", ""].map(str::to_owned)];
     for row in &ranking(game, period) {
         let name = name(game, row);
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
             (true, _) if name == HOST => "",
             (true, _) => HOST,
+            (false, _) if row.is_late && row.score.is_some() => "skipped too many",
             (false, _) if row.is_late && (row.has_bet || row.on_table > 0) => "late",
             (false, true) => "guest",
             (false, false) => "",
@@ -275,6 +293,8 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
             bought_in,
             chips,
             signed(row.net),
+            row.score.map(tournament::score).unwrap_or_default(),
+            row.missed.map(grouped).unwrap_or_default(),
             match row.received {
                 0 => role.to_owned(),
                 chips => format!("{role}  received {}", grouped(chips)).trim_start().to_owned(),
@@ -282,7 +302,7 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
         ]);
     }
     let mut unranked = |name: &str, chips: &str, net: i128| {
-        rows.push(["", name, "", chips, &signed(net), ""].map(str::to_owned));
+        rows.push(["", name, "", chips, &signed(net), "", "", ""].map(str::to_owned));
     };
     if view.others_net != 0 {
         unranked("others", "", view.others_net);
@@ -293,13 +313,24 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
 
     let width = |text: &str| Span::raw(text).width();
     let widest = |column: usize| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0);
-    let [ranks, names, buy_ins, balances, nets] = [0, 1, 2, 3, 4].map(widest);
-    let line = |[rank, name, bought_in, chips, net, notes]: &[String; 6]| {
+    let [ranks, names, buy_ins, balances, nets, scores, misses] = [0, 1, 2, 3, 4, 5, 6].map(widest);
+    let line = |[rank, name, bought_in, chips, net, score, missed, notes]: &[String; 8]| {
         let gap = " ".repeat(names - width(name));
         let numbers = format!("{bought_in:>buy_ins$}  {chips:>balances$}  {net:>nets$}");
+        let numbers = if is_scored(view) {
+            format!("{numbers}  {score:>scores$}  {missed:>misses$}")
+        } else {
+            numbers
+        };
         format!("{rank:>ranks$}  {name}{gap}  {numbers}  {notes}").trim_end().to_owned()
     };
-    rows.iter().map(line).collect()
+    let is_level = is_scored(view) || game.plan.as_ref().is_some_and(|it| it.equal_chips.is_some());
+    let note = (is_level && period == Period::Tonight).then(|| EQUAL_CHIPS.to_owned());
+    rows.iter().map(line).chain(note).collect()
+}
+
+fn is_scored(view: &StandingsView) -> bool {
+    view.players.iter().any(|row| row.score.is_some())
 }
 
 /// Lists those who can win first, and omits a host who has neither bought in nor bet.
@@ -324,6 +355,8 @@ fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
 
 /// Prints the first `columns` of each section's rows, with its name as their period.
 fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
+    let has_scores = sections.iter().any(|(_, game, period)| is_scored(period.of(game)));
+    let columns = if has_scores { columns } else { columns.min(UNSCORED_COLUMNS) };
     let mut table = csv::Writer::from_writer(Vec::new());
     table.write_record(&COLUMNS[..columns])?;
     for (section, game, period) in sections {
@@ -341,6 +374,8 @@ fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow
                 row.net.to_string(),
                 row.place.map(|place| place.to_string()).unwrap_or_default(),
                 if *period == Period::Tonight { row.received.to_string() } else { String::new() },
+                row.score.map(|score| score.to_string()).unwrap_or_default(),
+                row.missed.map(|missed| missed.to_string()).unwrap_or_default(),
             ];
             table.write_record(&cells[..columns])?;
         }
@@ -349,7 +384,7 @@ fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow
             [("others", "", view.others_net), ("bank", bank_chips.as_str(), view.bank_net)]
         {
             let net = net.to_string();
-            let cells = [section.as_str(), kind, "", "", "", "", chips, "", &net, "", ""];
+            let cells = [section.as_str(), kind, "", "", "", "", chips, "", &net, "", "", "", ""];
             table.write_record(&cells[..columns])?;
         }
     }
@@ -398,6 +433,14 @@ mod tests {
         assert_eq!(ranked(&game, Period::Tonight), ["1 anna 500 7 +5", "2 ben 500 7 -5"]);
         let overall = ["1 anna 500 7 +5", "2 ben 500 7 -5", "- host 0 7 +9"];
         assert_eq!(ranked(&game, Period::Overall), overall);
+    }
+
+    #[test]
+    fn buy_ins_of_a_night_with_equal_chips_are_explained() {
+        let mut game = game(&[("anna", 37, 5)], &[("anna", 537, 5)]);
+        game.plan = serde_json::from_value(json!({"equal_chips": 500})).unwrap();
+        let has_note = |period| lines(&game, period).last().unwrap() == EQUAL_CHIPS;
+        assert_eq!([Period::Tonight, Period::Overall].map(has_note), [true, false]);
     }
 
     #[test]

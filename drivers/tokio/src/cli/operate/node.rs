@@ -218,14 +218,17 @@ async fn serve(
     };
     let start = Start { hosts: false, accepts_loss: accept_lost_journal };
     let prepare = |identity: &Identity| advice::start(&config, &identity.keypair, start, false);
-    serve_with(config.clone(), accept_lost_journal, output, prepare, work, async |_| {}).await
+    serve_with(config.clone(), accept_lost_journal, false, output, prepare, work, async |_| {})
+        .await
 }
 
 /// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
-/// node halts. Before a deliberate stop, `warn` can report its consequences.
+/// node halts. Before a deliberate stop, `warn` can report its consequences. A game that
+/// `is_practice` has no chips that would need a passphrase.
 pub(crate) async fn serve_with(
     mut config: Settings,
     accept_lost_journal: bool,
+    is_practice: bool,
     output: Output,
     prepare: impl FnOnce(&Identity) -> anyhow::Result<()>,
     work: impl AsyncFnOnce(&Running) -> anyhow::Result<()>,
@@ -241,7 +244,7 @@ pub(crate) async fn serve_with(
         let directory = data_dir.directory().display();
         output.words(&format!("created an identity in {directory}: {}", identity.address()))?;
     }
-    if passphrase.is_none() {
+    if passphrase.is_none() && !is_practice {
         aside(
             "warning: the identity has no passphrase: anyone who can read its file can spend its \
              chips. Set one with: bitcraps key seal",

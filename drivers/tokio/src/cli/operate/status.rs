@@ -8,6 +8,7 @@ use jiff::ZonedDateTime;
 use serde::Serialize;
 
 use crate::cli::exit::Stopped;
+use crate::cli::host::game::condition::Condition;
 use crate::cli::host::{advice, game};
 use crate::cli::network::{self, founding, rotate, validators};
 use crate::cli::output::labels::Labels;
@@ -25,17 +26,22 @@ struct View<'a> {
     diagnostics: &'a [DiagnosticView],
     /// The risks to a game's backups and privacy, with their remedies.
     warnings: &'a [String],
+    /// The night of the game that this account hosts or has joined.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    night: Option<&'a Condition>,
+    /// The account's chips, including those on that game's table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chips: Option<u64>,
 }
 
 /// Prints the node's status, and fails if the node has halted.
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
+    let own = &condition.status.peer;
+    let night = game::try_night(&session.client, own).await;
     let requests = match session.output.json {
         true => String::new(),
-        false => {
-            let requests = game::pending_requests(&session.client, &condition.status.peer);
-            requests.await + game::page::status(&session.client).await.as_str()
-        }
+        false => game::page::status(&session.client).await,
     };
     let changes = validators::try_changes(&session.client).await;
     let changes = changes.as_ref();
@@ -44,6 +50,8 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let warnings = advice::reminders(&DataDir::new(session.client.data_dir()));
     let view = View {
         warnings: &warnings,
+        night: night.as_ref().map(|(_, night)| night),
+        chips: night.as_ref().and_then(|(game, _)| game::text::chips(game, own)),
         diagnostics: &diagnostics,
         condition: &condition,
         applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
@@ -83,6 +91,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         }
         text.push_str(&absence::advice(&condition));
         text.push_str(&rotate::member_status(&condition, &labels));
+        text.extend(night.iter().map(|(game, night)| game::status(game, night, own)));
         text.push_str(&requests);
         if let Some(changes) = changes {
             let applicants = network::applicants(changes, &status.peer);

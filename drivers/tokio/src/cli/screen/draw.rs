@@ -10,9 +10,10 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::model::{Game, Mode, Screen};
+use super::night::position::Position;
 use super::theme::{BOLD, FAINT, REVERSED, Theme, to_ascii, wrap, write, write_both};
 use super::{felt, help, night, side};
-use crate::cli::output::{grouped, plain, quantity, seat, words};
+use crate::cli::output::{grouped, hosting, plain, quantity, seat, words};
 
 /// The minimum terminal size: 80×24, less one line for tmux's status bar.
 pub(super) const MIN_SIZE: (u16, u16) = (80, 23);
@@ -46,7 +47,8 @@ pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
 }
 
 fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
-    head(game, buffer, area);
+    let position = screen.position();
+    head(game, position.as_ref(), buffer, area);
     let news = if area.height >= LARGE_DICE_HEIGHT { 5 } else { 2 };
     let below = |row: u16, height: u16| Rect { y: area.y + row, height, ..area };
     let keys = 2;
@@ -58,7 +60,13 @@ fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     if let Some(lobby) = screen.night.lobby(game) {
         night::draw::lobby(lobby, game, theme, buffer, board);
     } else {
-        self::news(game, theme, buffer, below(1, news));
+        self::news(
+            game,
+            position.map_or(0, |position| position.due),
+            theme,
+            buffer,
+            below(1, news),
+        );
         felt::draw(screen, game, theme, buffer, board);
         let more = Rect {
             y: board.y + felt::HEIGHT.min(board.height),
@@ -77,8 +85,8 @@ fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     self::keys(screen, theme, buffer, Rect { y: foot.y + notes, height: keys, ..foot });
 }
 
-/// Draws the table's name and state, and the player's chips.
-fn head(game: &Game, buffer: &mut Buffer, area: Rect) {
+/// Draws the table's name and state, and the player's chips or score.
+fn head(game: &Game, position: Option<&Position>, buffer: &mut Buffer, area: Rect) {
     let seat = &game.seat;
     let puck =
         seat.point.map_or("come-out roll".to_owned(), |point| format!("the point is {point}"));
@@ -87,13 +95,14 @@ fn head(game: &Game, buffer: &mut Buffer, area: Rect) {
         0 => String::new(),
         chips => format!(", {} on the table", grouped(chips)),
     };
-    let right = format!("{}{on_table} ", quantity(seat.balance, "chip"));
+    let purse = position.map_or_else(|| quantity(seat.balance, "chip"), Position::purse);
+    let right = format!("{purse}{on_table} ");
     write_both(buffer, area, 0, Line::from(left), &Line::from(right));
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
 }
 
-/// Draws the dice, their result and the countdown.
-fn news(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+/// Draws the dice, their result and the countdown, or the stake that is `due`.
+fn news(game: &Game, due: u64, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let seat = game.seat_now();
     let last = seat.last_roll.as_ref();
     let faces = game.thrown.or_else(|| last.map(|roll| roll.dice.faces().into()));
@@ -125,7 +134,12 @@ fn news(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let text = Rect { x: area.x + indent, width: area.width - indent - 1, ..area };
     let lines = wrap(buffer, text, u16::from(is_tall), &call, style, if is_tall { 2 } else { 1 });
     let row = if is_tall { 1 + lines } else { lines };
-    let waits = seat::capital(&seat::time(&seat, "press the space bar", "press the space bar"));
+    let can_bet = !seat.rolling && hosting::obstacle(&seat, "").is_none();
+    let waits = if due > 0 && can_bet {
+        Span::styled(format!("{} due: p for Pass, P for Don't pass", grouped(due)), theme.key())
+    } else {
+        Span::raw(seat::capital(&seat::time(&seat, "press the space bar", "press the space bar")))
+    };
     write_both(buffer, text, row, Line::from(waits), &time_bar(game, theme));
 }
 
@@ -187,6 +201,8 @@ fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     let style = if notice.is_error { theme.bad() } else { Style::new() };
     let own = (!notice.text.is_empty()).then(|| (plain(&notice.text), style));
     let lines: Vec<(String, Style)> = match area.height {
+        // A tournament's progress must outlast the confirmation of each stake.
+        1 if !notice.is_error && screen.position().is_some() => network.into_iter().collect(),
         // With one line, the player's own request takes priority.
         1 => own.or(network).into_iter().collect(),
         _ => network.into_iter().chain(own).collect(),
@@ -218,6 +234,10 @@ fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
         Mode::Chat { text } => {
             typing(buffer, "say: ", text);
             write(buffer, area, 1, &hints(theme, &[("Enter", "send"), ("Esc", "back")]));
+        }
+        Mode::Name { text } => {
+            typing(buffer, "your name: ", text);
+            write(buffer, area, 1, &hints(theme, &[("Enter", "save"), ("Esc", "back")]));
         }
         Mode::Pick { text, task, .. } => {
             typing(buffer, task.prompt(), text);

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{
-    ChatRequest, Code, EventView, HostedSummary, NightRequest, OperationRequest,
+    ChatRequest, Code, EventView, HostedSummary, NightRequest, OperationRequest, PlayerView,
 };
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
@@ -15,7 +15,9 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::{Game, Progress};
+use super::night::stop;
 use crate::cli::events::non_table_event;
+use crate::cli::host::game::tournament::after_readmission;
 use crate::cli::host::unseat::skip_shooter;
 use crate::cli::outcome::{OnDoubt, is_open, send, wait_until_final};
 use crate::cli::output::{absence, dice_wait};
@@ -35,6 +37,8 @@ pub(super) enum Update {
     Table(Box<Game>),
     Tables(Vec<HostedSummary>),
     Closed,
+    /// Whether play has ceased because the host has stopped.
+    HostStopped(bool),
     /// The node has halted, because the game was restored from a backup.
     Restored,
     /// A request failed; the feed retries.
@@ -51,6 +55,9 @@ impl Feed {
     pub(super) fn start(client: Client, table: Option<u32>) -> Self {
         let (sender, update) = channel(1);
         let mut task = JoinSet::new();
+        if let Some(table) = table {
+            task.spawn(stop::watch(client.clone(), table, sender.clone()));
+        }
         task.spawn(async move {
             loop {
                 let work = async {
@@ -115,8 +122,11 @@ async fn follow(
     let mut events = client.events().await?;
     let mut thrown: Thrown = None;
     let (mut height, mut since) = (None, Instant::now());
+    let mut seat: Option<PlayerView> = None;
     loop {
         let mut game = read(client, table).await?;
+        game.seat = after_readmission(client, &game.table.owner, seat.as_ref(), game.seat).await?;
+        seat = Some(game.seat.clone());
         game.thrown = thrown.filter(|(round, _)| *round == game.seat.round).map(|(_, dice)| dice);
         if height.replace(game.condition.status.height) != Some(game.condition.status.height) {
             since = Instant::now();
@@ -166,12 +176,19 @@ fn needs_refresh(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
     }
 }
 
-async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
+pub(super) async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
     let (view, seat, condition) =
         tokio::try_join!(client.table(table), client.seat(table, None), client.condition())?;
     // A chat error must not hide the table.
     let chat = client.lines_of(Some(table), None).await.map_or_else(|_| vec![], |it| it.lines);
     Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
+}
+
+/// Submits an automatic step in the background. Its failure is not reported: the table has usually
+/// moved on, and otherwise the step is repeated.
+pub(super) fn submit_quietly(client: &Client, operation: OperationRequest) {
+    let client = client.clone();
+    tokio::spawn(async move { client.submit(operation, false).await.is_ok() });
 }
 
 #[derive(Debug)]

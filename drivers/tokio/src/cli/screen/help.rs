@@ -35,7 +35,7 @@ const ALL_KEYS: [(&str, &str); 18] = [
     ("r s", "ask the host for a re-buy, or withdraw that; show the standings"),
     ("H", "host tools: answer requests, skip, remove, mute, pause, last hand"),
     ("S", "leave the table; contract bets play out, the others come down"),
-    ("m", "list all tables"),
+    ("m n", "list all tables; choose your name"),
     ("Ctrl-L", "redraw the screen"),
     (
         "Ctrl-Z",

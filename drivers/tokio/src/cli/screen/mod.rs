@@ -27,7 +27,7 @@ use futures_util::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::feed::{Action, Feed, Payload, Submitter, Update};
-use self::model::{Game, PendingRequest, Request, Screen};
+use self::model::{Game, Mode, PendingRequest, Request, Screen};
 use self::terminal::Tty;
 use self::theme::Theme;
 use super::args;
@@ -113,10 +113,16 @@ impl App {
                 let age = self.read_at.elapsed().as_millis();
                 game.age_ms = u64::try_from(age).unwrap_or(u64::MAX);
             }
+            if let Some(step) = self.screen.autoplay(Instant::now()) {
+                feed::submit_quietly(&self.session.client, step);
+            }
             self.tty.draw(&self.screen)?;
             let request = tokio::select! {
                 event = keys.next() => match event {
                     Some(Ok(Event::Key(key))) if key.kind != KeyEventKind::Release => {
+                        if matches!(self.screen.mode, Mode::Table | Mode::Pick { .. }) {
+                            self.screen.night.autoplay.on_input(Instant::now());
+                        }
                         self.screen.press(key)
                     }
                     Some(Ok(Event::Paste(text))) => {
@@ -134,7 +140,10 @@ impl App {
                 Some(update) = self.night.next() => {
                     match update.rematch {
                         Some(game) => self.screen.show_rematch(game),
-                        None => self.screen.show_night(update.game, &update.own),
+                        None => {
+                            self.screen.night.outcome = update.outcome;
+                            self.screen.show_night(update.game, &update.own);
+                        }
                     }
                     self.screen.come_to_night()
                 }
@@ -166,6 +175,7 @@ impl App {
                 self.screen.show_final_standings();
                 self.screen.show_error("this table has closed; any bets were decided or returned");
             }
+            Update::HostStopped(has_stopped) => self.screen.show_host_stop(has_stopped),
             Update::Error(why) => self.screen.connection_error = Some(why),
             // The message does not fit the status line, and its advice needs the shell.
             Update::Restored => {

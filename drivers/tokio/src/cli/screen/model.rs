@@ -55,6 +55,8 @@ pub(super) enum Mode {
     Pick { task: Task, text: String, chosen: usize },
     /// Typing a chat message.
     Chat { text: String },
+    /// Typing the player's name.
+    Name { text: String },
     /// The help pages.
     Help { page: usize },
     /// The standings or the owner's tools.
@@ -176,6 +178,7 @@ impl Screen {
     /// Returns to the table picker.
     pub(super) fn leave(&mut self) {
         self.game = None;
+        self.night.has_host_stopped = false;
         self.placed.clear();
         self.mode = Mode::Tables { chosen: 0 };
     }
@@ -236,7 +239,13 @@ impl Screen {
 
     /// Returns the default mode.
     pub(super) const fn home(&self) -> Mode {
-        if self.game.is_some() { Mode::Table } else { Mode::Tables { chosen: 0 } }
+        if self.night.has_host_stopped {
+            Mode::Night(Page::STANDINGS)
+        } else if self.game.is_some() {
+            Mode::Table
+        } else {
+            Mode::Tables { chosen: 0 }
+        }
     }
 
     /// Returns the results of a bet search.
@@ -271,7 +280,7 @@ impl Screen {
     }
 
     /// Places bets, or shows why the table rejects one. An amount defaults to the chip value,
-    /// rounded to the table's unit and limits.
+    /// rounded to the table's unit and limits, or to the stake that is due.
     fn bet_all(&mut self, stakes: &[(&str, Option<u64>)]) -> Option<Request> {
         let seat = &self.game.as_ref()?.seat;
         let (table, round) = (seat.table, seat.round);
@@ -279,6 +288,8 @@ impl Screen {
         let is_sitting = self.pending.iter().any(|pending| pending.operations.contains(&sit));
         let mut operations = Vec::from_iter((!seat.seated && !is_sitting).then_some(sit));
         let mut labels = Vec::new();
+        let position = self.position();
+        let mut room = self.room();
         for &(bet, amount) in stakes {
             let name = bet_name(bet);
             let choice = seat.choices.iter().find(|choice| choice.bet.to_string() == bet);
@@ -288,11 +299,34 @@ impl Screen {
                 self.show_error(&format!("{name}: {why}"));
                 return None;
             };
-            let amount = amount.unwrap_or_else(|| round_stake(self.chip, choice));
+            let stake = position.as_ref().and_then(|position| position.stake_on(choice.bet));
+            if stake.is_some()
+                && self.pending.iter().any(|it| it.on("pass") + it.on("dont_pass") > 0)
+            {
+                return None;
+            }
+            let stake = stake.map(|stake| round_stake(stake, choice));
+            let amount = amount.or(stake).unwrap_or_else(|| round_stake(self.chip, choice));
+            if let Some(position) = &position {
+                let Some(left) = room.checked_sub(amount.saturating_sub(stake.unwrap_or(0))) else {
+                    let [limit, room] = [position.limit(), room].map(grouped);
+                    self.show_error(&format!(
+                        "{name}: your limit of {limit} leaves room for {room} more"
+                    ));
+                    return None;
+                };
+                room = left;
+            }
             operations.push(OperationRequest::Bet { table, round, bet: bet.to_owned(), amount });
             labels.push(format!("{} on {name}", grouped(amount)));
         }
         self.send(labels.join(", "), operations)
+    }
+
+    /// Returns the chips that a tournament's limit leaves, after the pending bets.
+    fn room(&self) -> u64 {
+        let pending = self.pending.iter().flat_map(|it| it.bets().map(|bet| it.on(&bet)));
+        self.position().map_or(u64::MAX, |it| pending.fold(it.room(), u64::saturating_sub))
     }
 
     /// Takes odds if exactly one bet can have them; with several, opens the search.
@@ -303,7 +337,9 @@ impl Screen {
         match odds[..] {
             [] => self.bet(&Bet::PassOdds.to_string(), None),
             [one] => {
-                let (bet, most) = (one.bet.to_string(), one.maximum.0);
+                let room = self.room();
+                let most = one.maximum.0.min(room - room % one.unit.0.max(1)).max(one.minimum.0);
+                let bet = one.bet.to_string();
                 self.bet(&bet, is_full.then_some(most))
             }
             [..] => {
@@ -344,6 +380,11 @@ impl Screen {
         if seat.rolling || self.night.lobby(self.game.as_ref()?).is_some() {
             return None;
         }
+        if let Some(position) = self.position().filter(|position| position.due > 0) {
+            let bet = position.side().to_string();
+            let stake = OperationRequest::Bet { table, round, bet, amount: position.due };
+            return step("bet the stake", "your stake", stake);
+        }
         if seat.shooter.as_ref() == Some(&seat.player) {
             let roll = OperationRequest::Roll { table, round };
             return step("roll the dice", "your roll", roll).filter(|_| seat.cannot_roll.is_none());
@@ -356,6 +397,9 @@ impl Screen {
 
     fn take_next_step(&mut self) -> Option<Request> {
         if let Some(Step { name, operation, .. }) = self.next_step() {
+            if let OperationRequest::Bet { bet, .. } = &operation {
+                return self.bet(bet, None);
+            }
             return self.act(name, operation);
         }
         let game = self.game.as_ref()?;

@@ -1,8 +1,10 @@
 //! Line mode: prints each event once, and reads `bitcraps` commands without the table argument.
 
+use std::cell::RefCell;
 use std::future::pending;
 use std::io::{self, IsTerminal as _};
 use std::thread;
+use std::time::Instant;
 
 use bitcraps_host::api::{CauseCode, ChatRequest, HostedSummary, OperationRequest, table_named};
 use bitcraps_host::saved_text;
@@ -12,8 +14,9 @@ use tokio::signal::ctrl_c;
 use tokio::sync::mpsc::{Receiver, channel};
 
 use super::night;
+use super::night::autoplay::Autoplay;
 use super::pick::Task;
-use crate::cli::args::{Cli, Command, reworded};
+use crate::cli::args::{Change, Cli, Command, reworded};
 use crate::cli::exit::{Usage, cause, sentence};
 use crate::cli::host::table::watch;
 use crate::cli::outcome::{print_doubt, send, wait_until_final};
@@ -26,6 +29,7 @@ const LINE_BYTES: usize = 64 << 10;
 const HELP: &str = "\
 sit, stand            take or leave a seat; sit also ends being away
 bet pass 10           place a bet; also: pass 10, $44 inside, $12 each on 6 and 8
+stake, stake dont     in a tournament, bet the stake on pass, or on don't pass
 down place 6          take a bet down
 on place 6, off …     turn a bet on or off
 ready, roll           finish betting, roll the dice
@@ -33,16 +37,18 @@ pass-dice             pass the dice to the next player
 table                 show the table
 bets, bets hard       list the open bets, and why the others are closed
 say TEXT              send a chat message
+name NAME             choose the name that the others see
 rebuy                 ask the host for more chips; rebuy --cancel withdraws that
 break [--end]         ask for a break, or end it
 standings, show       show the standings; show the game
 quit                  quit; you keep your seat and your bets
-For the table's owner (put a name with spaces in double quotes):
+For the table's owner:
 admit anna, decline … answer a request to join; also: admit --all
 rebuy anna [CHIPS]    pay a re-buy
 remove anna, mute …   remove or mute a player; readmit and unmute undo that
 skip                  pass the dice on from the shooter, whose seat is freed
 goal 50, rebuys 1     set the night's number of rolls, or limit re-buys; also: off
+tournament on         make the night a tournament, before its first roll; also: off
 bots 3, again         set the number of bots; begin the next night
 start                 end the lobby: everybody is in
 pause, resume         stop and continue play
@@ -66,10 +72,11 @@ pub(super) async fn run(
         aside("Type help for a list of commands.");
     }
     let owner = session.client.table(table).await?.owner;
+    let autoplay = RefCell::default();
     let ended = tokio::select! {
         watched = watch::run(session, table) => watched,
-        typed = read_commands(session, table, &mut lines) => typed,
-        announced = night::plain::announce(session, table) => announced,
+        typed = read_commands(session, table, &mut lines, &autoplay) => typed,
+        announced = night::plain::follow(session, table, &autoplay) => announced,
         interrupted = ctrl_c() => Ok(interrupted?),
     };
     if ended.as_ref().is_err_and(|error| cause(error) == CauseCode::NO_SUCH_TABLE.with(table)) {
@@ -116,6 +123,7 @@ async fn read_commands(
     session: &Session,
     table: u32,
     lines: &mut Receiver<Result<String, Usage>>,
+    autoplay: &RefCell<Autoplay>,
 ) -> anyhow::Result<()> {
     let mut is_typed = false;
     while let Some(line) = lines.recv().await.transpose()? {
@@ -123,7 +131,7 @@ async fn read_commands(
         if matches!(line.trim(), "quit" | "q" | "exit") {
             return Ok(());
         }
-        if let Err(error) = act(session, table, line.trim()).await {
+        if let Err(error) = act(session, table, line.trim(), autoplay).await {
             aside(&format!("error: {}", sentence(&error)));
         }
     }
@@ -133,10 +141,20 @@ async fn read_commands(
     Ok(())
 }
 
-async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
+async fn act(
+    session: &Session,
+    table: u32,
+    line: &str,
+    autoplay: &RefCell<Autoplay>,
+) -> anyhow::Result<()> {
     let Session { client, output } = session;
     let line = line.strip_prefix("bitcraps ").unwrap_or(line);
     let (command, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+    match command {
+        "stand" => autoplay.borrow_mut().on_stand(),
+        "say" => {}
+        _ => autoplay.borrow_mut().on_input(Instant::now()),
+    }
     match command {
         "" => output.words(&seat::standing(&client.seat(table, None).await?))?,
         "help" | "?" => {
@@ -159,6 +177,11 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
             play::announce_wait(session, table).await;
             let roll = send(client, OperationRequest::Roll { table, round }, &print_doubt).await?;
             wait_until_final(client, &roll.id, &print_doubt).await?;
+        }
+        "stake" => night::plain::stake(session, table, rest).await?,
+        "name" if !rest.is_empty() => {
+            let change = Change { no_wait: false, idempotency_key: None };
+            play::account::name(session, Some(rest.trim().into()), change).await?;
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
         _ if night::plain::is_command(command) => night::plain::act(session, table, line).await?,

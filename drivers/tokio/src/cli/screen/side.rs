@@ -29,7 +29,7 @@ const BET_WIDTH: u16 = 24;
 pub(super) fn draw(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let race = screen.night.game.as_ref().and_then(|night| race(night, &game.seat.player));
     let mut row = race.map_or(0, |race| wrap(buffer, area, 0, &race, BOLD, 3));
-    row += players(game, theme, buffer, below(area, row));
+    row += players(screen, game, theme, buffer, below(area, row));
     row += rolls(game, buffer, below(area, row));
     chat(game, theme, buffer, below(area, row));
 }
@@ -47,9 +47,10 @@ fn heading(text: &str, buffer: &mut Buffer, area: Rect) -> u16 {
     1
 }
 
-fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
+fn players(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
     let (table, seat) = (&game.table, &game.seat);
     let mut row = heading("Players", buffer, area);
+    let plan = screen.night.game.as_ref().and_then(|night| night.plan.as_ref());
     if table.seats.is_empty() {
         write(buffer, area, row, &Line::from(Span::styled("no players", FAINT)));
         return row + 1;
@@ -60,6 +61,7 @@ fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
         let bets = table.bets.iter().filter(|bet| bet.player == player.player);
         let chips: u64 = bets.map(|bet| bet.amount).sum();
         let mut labels = hosting::labels(seat, &player.player);
+        labels.extend(plan.is_some_and(|it| it.is_offline(&player.player)).then_some("offline"));
         labels.extend(if player.leaving {
             Some("leaving")
         } else {

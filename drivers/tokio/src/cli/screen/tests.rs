@@ -4,6 +4,7 @@
 //! them: `BITCRAPS_DRAW=1 cargo test -p bitcraps-tokio --bin bitcraps screen::`.
 
 mod night;
+mod tournament;
 
 use std::fmt::Write as _;
 use std::path::Path;

@@ -26,8 +26,10 @@ pub(super) struct Layout {
     pub(super) qr: Option<Qr>,
     /// How guests join.
     pub(super) invitation: Vec<String>,
-    /// The terms and any notes, most important first. They get the full width.
+    /// The link's terms and any notes, most important first. They get the full width.
     pub(super) status: Vec<String>,
+    /// How the night is won. It follows the status, and is never split by the QR code.
+    pub(super) terms: Vec<String>,
     pub(super) next_steps: Vec<String>,
 }
 
@@ -48,7 +50,8 @@ impl Layout {
             Some(window) => self.fit(window),
             None => {
                 self.qr.iter().for_each(Qr::show);
-                [wrap(&self.details, usize::MAX), self.text(&self.status, usize::MAX)].concat()
+                [wrap(&self.details, usize::MAX), self.text(&self.full_status(), usize::MAX)]
+                    .concat()
             }
         };
         // A single write, so that no other output lands inside the QR code.
@@ -57,12 +60,13 @@ impl Layout {
 
     fn fit(&self, window: Window) -> Vec<String> {
         let details = wrap(&self.details, window.columns);
-        let text = self.text(&self.status, window.columns);
+        let status = self.full_status();
+        let text = self.text(&status, window.columns);
         let Some(qr) = &self.qr else { return [details, text].concat() };
         let columns = qr.columns();
         let mut rows = 0;
-        for kept in [self.status.len(), self.status.len().min(ESSENTIAL_STATUS)] {
-            let (below, above) = self.status.split_at(kept);
+        for kept in [status.len(), self.status.len(), self.status.len().min(ESSENTIAL_STATUS)] {
+            let (below, above) = status.split_at(kept);
             let screen = self.side_by_side(qr, below, window).unwrap_or_else(|| {
                 [qr.lines(window.is_coloured), self.text(below, window.columns)].concat()
             });
@@ -78,6 +82,10 @@ impl Layout {
             rows.max(window.rows)
         );
         [details, wrap(&[advice], window.columns), text].concat()
+    }
+
+    fn full_status(&self) -> Vec<String> {
+        [&self.status[..], &self.terms].concat()
     }
 
     /// Returns the text that follows the details if it is not beside the QR code.
@@ -154,6 +162,7 @@ mod tests {
             qr: Some(Qr::of(qr).unwrap()),
             invitation: vec!["Scan the QR code, or open this address in a browser.".into()],
             status: vec!["terms".into()],
+            terms: Vec::new(),
             next_steps: vec!["Type help.".into()],
         };
         layout.fit(Window { columns, rows, is_coloured: false, is_plain: false })
@@ -190,12 +199,13 @@ mod tests {
                     true,
                 )],
                 status: (1..=5).map(|number| format!("note {number}")).collect(),
-                next_steps: next_steps(true),
+                terms: vec!["rule".into(); 3],
+                next_steps: next_steps(true, false),
             };
             let window = Window { columns: 80, rows: 24, is_coloured: false, is_plain: false };
             let lines = layout.fit(window);
             let (above, screen) = lines.split_at(lines.len() + ROWS_BELOW - window.rows);
-            assert_eq!(above, &layout.status[notes_below..]);
+            assert_eq!(above, &layout.full_status()[notes_below..]);
             assert!(screen[0].starts_with('█') && screen.ends_with(&layout.status[..notes_below]));
             assert!(screen.iter().all(|line| width(line) <= window.columns), "{screen:#?}");
             for text in [address, "\"Show on this TV\"", "last-hand"] {

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 use bitcraps_tokio::data_dir::DataDir;
+use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
@@ -21,19 +22,32 @@ use tokio::time::sleep;
 
 use super::announce::ABOUT_HOSTING;
 use super::{game, invite, standings};
-use crate::cli::args::game::{Game, Standings};
-use crate::cli::args::{Confirm, Invite, Network};
+use crate::cli::args::game::{Game, OTHER_RULES, Standings, join_name};
+use crate::cli::args::{Chat, Confirm, Invite, Network};
 use crate::cli::exit::{self, Usage};
 use crate::cli::network;
 use crate::cli::network::change;
 use crate::cli::operate::status;
 use crate::cli::output::{Output, aside, plain};
+use crate::cli::play::chat;
 use crate::cli::session::Session;
 
 /// The minimum time for which a command holds back the next one.
 const COMMAND_WAIT: Duration = Duration::from_secs(2);
 /// The maximum number of commands that wait for the network.
 const MAX_PENDING: usize = 16;
+/// Words that hosts know from elsewhere, and their commands.
+const SYNONYMS: [(&str, &str); 9] = [
+    ("?", "help"),
+    ("pass-dice", "skip"),
+    ("kick", "remove"),
+    ("ban", "remove"),
+    ("unban", "readmit"),
+    ("players", "show"),
+    ("who", "show"),
+    ("rules", "show"),
+    ("chat", "say"),
+];
 const UNFINISHED: &str = "a command has not finished. What it has sent may still take effect, also \
                           after the next start";
 
@@ -60,6 +74,11 @@ enum Command {
     Network(Network),
     /// Renew the link or replace it, with other terms; see invite --help
     Invite(Invite),
+    /// Send a message to the table's chat; without one, show the recent messages
+    Say {
+        /// The message
+        text: Vec<String>,
+    },
     /// Print the link again
     Link,
     /// Show the state of the node and the network
@@ -74,7 +93,12 @@ impl Command {
     const fn is_local(&self) -> bool {
         matches!(
             self,
-            Self::Standings(_) | Self::Game(Game::Show(_)) | Self::Link | Self::Status | Self::Quit
+            Self::Standings(_)
+                | Self::Game(Game::Show(_))
+                | Self::Say { .. }
+                | Self::Link
+                | Self::Status
+                | Self::Quit
         )
     }
 }
@@ -185,6 +209,11 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
                 invite::renew(&session.client, &arguments).await?;
                 (self.print_link)().await
             }
+            Command::Say { text } => {
+                let room = Some(game::find::game(&session.client, None).await?.table.to_string());
+                let message = Chat { room, text, follow: false, no_wait: false };
+                chat::run(&session.client, message, output).await
+            }
             Command::Link => (self.print_link)().await,
             Command::Status => status::run(session).await,
             Command::Quit => Ok(()),
@@ -202,6 +231,13 @@ async fn until_set(flag: &watch::Receiver<bool>) {
 fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
     // PowerShell may start piped text with a byte order mark.
     let line = line.trim_start_matches('\u{feff}');
+    // A message keeps its quotes and dashes.
+    if let Some((first, text)) = line.trim().split_once(char::is_whitespace)
+        && matches!(first.to_lowercase().as_str(), "say" | "chat")
+    {
+        let command = Command::Say { text: vec![text.trim_start().into()] };
+        return Some(Ok(Line { json: false, command }));
+    }
     // Unlike a shell, keep the `#` of a label and the apostrophe of a name.
     let quoted = line.contains(['"', '\'']).then(|| crate::cli::sys::split(line)).flatten();
     let words = quoted.unwrap_or_else(|| line.split_whitespace().map(Into::into).collect());
@@ -218,15 +254,14 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
         words.remove(0);
     }
     words.first_mut()?.make_ascii_lowercase();
-    if words[0] == "?" {
-        words[0] = "help".into();
-    } else if words[0] == "pass-dice" {
-        words[0] = "skip".into();
+    if let Some((_, command)) = SYNONYMS.iter().find(|(synonym, _)| *synonym == words[0]) {
+        words[0] = (*command).into();
     } else if words[0] == "invite" && !words.iter().any(|word| word == "--group") {
         words.push("--group".into());
     } else if words[0] == "last" && words.get(1).is_some_and(|word| word == "hand") {
         words.splice(..2, ["last-hand".into()]);
     }
+    join_name(&mut words);
     Some(Line::try_parse_from(words).map_err(crate::cli::args::reworded))
 }
 
@@ -236,7 +271,11 @@ fn explain(error: &clap::Error) -> String {
     let lines = text.lines().map(str::trim).take_while(|line| !line.starts_with("Usage:"));
     let lines: Vec<_> = lines.filter(|line| !line.is_empty() && !line.starts_with("For")).collect();
     let cause = plain(lines.join(" ").trim_start_matches("error: "));
-    format!("{cause}; type help for the commands, and put quotes around a name with spaces")
+    let usage = error.get(ContextKind::Usage).map(ToString::to_string).unwrap_or_default();
+    if usage.split_whitespace().any(|word| word == "again") {
+        return format!("{cause}. {OTHER_RULES}");
+    }
+    format!("{cause}; type help for the commands")
 }
 
 #[cfg(test)]
@@ -274,6 +313,31 @@ mod tests {
         assert!(matches!(last_hand, Command::Game(Game::LastHand { .. })));
         let skip = parse("pass-dice").unwrap().unwrap().command;
         assert!(matches!(skip, Command::Game(Game::Skip { table: None })));
+    }
+
+    #[test]
+    fn usual_words_and_names_without_quotes_are_understood() {
+        let parsed = |line| format!("{:?}", parse(line).unwrap().unwrap());
+        for (typed, meant) in [
+            ("kick Mary Ann --table 2", "remove 'Mary Ann' --table 2"),
+            ("ban anna", "remove anna"),
+            ("players", "show"),
+            ("rebuy Mary Ann", "rebuy 'Mary Ann'"),
+            ("rebuy Mary Ann 1,000", "rebuy 'Mary Ann' 1000"),
+            ("tournament on", "tournament 8"),
+        ] {
+            assert_eq!(parsed(typed), parsed(meant));
+        }
+        let said = parse("say -5? It's  \"fine\"\n").unwrap().unwrap().command;
+        assert!(matches!(said, Command::Say { text } if text == ["-5? It's  \"fine\""]));
+    }
+
+    #[test]
+    fn errors_say_what_works() {
+        for (line, advice) in [("again --min 5", OTHER_RULES), ("goal 30m", "use last-hand")] {
+            let text = explain(&parse(line).unwrap().unwrap_err());
+            assert!(text.contains(advice), "{text}");
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Finds the game, table or player that a command refers to.
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::api::{CauseCode, Code, GameSummary, GameView, parse_peer};
+use bitcraps_host::api::{CauseCode, Code, GameSummary, GameView, PersonView, parse_peer};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
@@ -78,17 +78,42 @@ pub(super) async fn person(
     game: Option<&GameView>,
     typed: &str,
 ) -> anyhow::Result<Person> {
-    let account = client.account(typed).await?;
     let mut known = game.into_iter().flat_map(|game| {
         let members = game.overall.players.iter().map(|row| &row.player);
         members.chain(&game.waiting).chain(&game.removed).chain(&game.muted)
     });
+    let account = match (client.account(typed).await, without_emoji(known.clone(), typed)) {
+        (Err(ClientError::Refused(failure)), Some(person))
+            if failure.cause == CauseCode::UNKNOWN_PLAYER.into() =>
+        {
+            client.account(&person.peer).await?
+        }
+        (account, _) => account?,
+    };
     let label = match known.find(|person| person.peer == account.peer) {
         Some(person) => person.called.clone(),
         None if parse_peer(typed).is_ok() => short(&account.peer).to_owned(),
         None => plain(typed),
     };
     Ok(Person { key: account.peer, label, exists: account.exists })
+}
+
+/// Returns the person whose name is `typed` plus emoji, unless anybody else could be meant.
+fn without_emoji<'a>(
+    people: impl Iterator<Item = &'a PersonView>,
+    typed: &str,
+) -> Option<&'a PersonView> {
+    let is_emoji = |symbol: char| !symbol.is_ascii() && !symbol.is_alphanumeric();
+    let words = |text: &str| {
+        text.replace(is_emoji, " ").split_whitespace().map(str::to_lowercase).collect::<Vec<_>>()
+    };
+    let typed = Some(words(typed)).filter(|it| !it.is_empty() && !typed.contains(is_emoji))?;
+    let mut found = people.filter(|person| {
+        words(person.called.rsplit_once('#').map_or(person.called.as_str(), |(name, _)| name))
+            == typed
+    });
+    let first = found.next().filter(|person| person.called.contains(is_emoji))?;
+    found.all(|other| other.peer == first.peer).then_some(first)
 }
 
 async fn own_game(client: &Client) -> Result<Option<GameView>, ClientError> {
@@ -125,6 +150,20 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn name_without_its_emoji_must_be_unambiguous() {
+        let found = |labels: &[&str], typed| {
+            let people = labels.iter().map(|label| json!({"peer": label, "called": label}));
+            let people: Vec<PersonView> = serde_json::from_value(people.collect()).unwrap();
+            without_emoji(people.iter(), typed).is_some()
+        };
+        assert!(found(&["ben", "Mary Ann 🎲#3fa9", "Mary Ann 🎲#3fa9"], "mary ann"));
+        assert!(!found(&["anna🎲#3fa9", "anna🍀#77b0"], "anna"));
+        assert!(!found(&["anna🎲#3fa9"], "anna🍀"));
+        assert!(!found(&["anna#3fa9"], "anna"));
+        assert!(!found(&["🎲#3fa9"], ""));
+    }
 
     #[test]
     fn default_game_is_the_joined_one_or_the_only_one() {

@@ -1,10 +1,13 @@
 //! `game` and `rebuy`: the host's tools, and a player's request for more chips.
 
+pub(crate) mod condition;
 pub(crate) mod find;
+pub(crate) mod link;
 pub(crate) mod page;
 pub(crate) mod plan;
 pub(crate) mod room;
 pub(crate) mod text;
+pub(crate) mod tournament;
 
 use std::time::Duration;
 
@@ -18,11 +21,12 @@ use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::api_client::Client;
 use tokio::time::timeout;
 
+use self::condition::Condition;
 use self::find::Person;
 use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
 use crate::cli::exit::{Usage, refusal};
-use crate::cli::output::{quantity, words};
+use crate::cli::output::{aside, grouped, quantity, words};
 use crate::cli::session::{Session, timeline};
 
 /// The time that `status` waits for the game, which a light node must fetch from its peers.
@@ -38,12 +42,19 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let is_host = game.host.peer == own;
             let code =
                 if is_host && !session.output.json { code_line(client, &game).await } else { None };
-            let words =
-                || text::game(&game, is_host, &timeline(client)) + &code.unwrap_or_default();
+            let condition = Condition::fetch(client, &game).await;
+            let words = || {
+                text::game(&game, &condition, is_host, &timeline(client))
+                    + &code.unwrap_or_default()
+            };
             return session.output.answer(&game, words);
         }
         Game::Goal { rolls } => {
             return plan::change(session, NightRequest::SetGoal { rolls: rolls.0 }).await;
+        }
+        Game::Tournament { come_outs } => {
+            return plan::change(session, NightRequest::SetTournament { come_outs: come_outs.0 })
+                .await;
         }
         Game::Rebuys { limit } => {
             return plan::change(session, NightRequest::SetRebuys { limit: limit.0 }).await;
@@ -157,7 +168,7 @@ pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result
         ));
     }
     if !cancel && plan::is_out_of_rebuys(&game, &own) {
-        bail!(refusal(CauseCode::REBUY_LIMIT, plan::NO_REBUYS));
+        bail!(refusal(CauseCode::REBUY_LIMIT, plan::no_rebuys(&game)));
     }
     let (host, label) = (game.host.peer, game.host.called);
     let (operation, done) = if cancel {
@@ -169,11 +180,32 @@ pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result
     execute(session, operation, change, done).await
 }
 
-/// Returns the plan of this account's game and what its host must attend to, as lines for `status`.
-pub(crate) async fn pending_requests(client: &Client, own: &str) -> String {
-    let game = try_hosted(client, own).await;
-    let lines = |game| text::line("tonight", &plan::summary(&game)) + &*text::requests(&game, true);
-    game.map(lines).unwrap_or_default()
+/// Returns the game that the account `own` hosts or has joined, and its night's condition, for
+/// commands that must work even if they cannot be fetched.
+pub(crate) async fn try_night(client: &Client, own: &str) -> Option<(GameView, Condition)> {
+    let game = timeout(STATUS_TIMEOUT, find::game(client, None)).await.ok()?.ok()?;
+    game.overall.players.iter().find(|row| row.player.peer == own)?;
+    let condition = timeout(STATUS_TIMEOUT, Condition::fetch(client, &game)).await;
+    let condition = condition.unwrap_or_else(|_| Condition::of(&game));
+    Some((game, condition))
+}
+
+/// Returns the lines of `status` about a night: for a guest with their chips, and for the host with
+/// the open requests.
+pub(crate) fn status(game: &GameView, condition: &Condition, own: &str) -> String {
+    let is_host = game.host.peer == own;
+    let state = if game.table_name.is_some() { "" } else { ", closed" };
+    let night = format!("{} of {}, at table {}{state}", game.night, game.host.called, game.table);
+    let rest = if is_host {
+        text::requests(game, true)
+    } else {
+        let chips = text::chips(game, own).map(grouped);
+        let score = game.tournament().and_then(|tournament| tournament.score(own));
+        let score = score.map(|it| tournament::score(it.score));
+        let rows = [("chips", chips), ("score", score)];
+        rows.map(|(label, value)| text::line(label, &value.unwrap_or_default())).concat()
+    };
+    [text::line("night", &night), text::night(condition, is_host), rest].concat()
 }
 
 /// Returns this account's game, for commands that must work even if it cannot be fetched.
@@ -251,6 +283,9 @@ async fn grant(
             ))
         }
     };
+    if game.tournament().is_some() && game.round.is_some() {
+        aside("note: in a tournament, more chips raise neither the score nor the limit");
+    }
     let amount = chips.unwrap_or(game.buy_in);
     let done = format!("{label} bought in for {}", quantity(amount, "chip"));
     Ok((OperationRequest::Grant { player, amount }, done))

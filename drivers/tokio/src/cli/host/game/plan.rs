@@ -1,16 +1,16 @@
-//! The commands for a night's goal, limit, bots and breaks, and their description as text.
+//! The commands for a night's goal, tournament, limit, bots and breaks, and the news of them.
 
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::api::night::{BACK, BREAK, Hold, HoldKind, NightPlan, counted};
+use bitcraps_host::api::night::{BACK, BREAK, Hold, NightPlan, counted};
 use bitcraps_host::api::{CauseCode, ChatRequest, GameView, NightRequest};
 use tokio::time::{Instant, sleep};
 
-use super::find;
+use super::condition::{Condition, describe_hold};
+use super::{find, tournament};
 use crate::cli::args::game::Break;
 use crate::cli::exit::refusal;
-use crate::cli::output::grouped;
 use crate::cli::session::Session;
 
 /// How long a player waits for the host's program to pause or resume.
@@ -22,7 +22,6 @@ pub(crate) const NO_BREAKS: &str =
     "the host has turned breaks off; ask the host to pause the table";
 pub(crate) const LOBBY: &str = "waiting in the lobby until the host says that everybody is in";
 pub(crate) const HOW_TO_START: &str = "When everybody is in, type: start";
-pub(crate) const NO_REBUYS: &str = "you have had all re-buys that the host allows tonight";
 
 /// Sends a request to the running `host`.
 pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::Result<()> {
@@ -39,12 +38,16 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
         }
         NightRequest::SetRebuys { limit: None } => format!("{scope} has no limit on re-buys"),
         NightRequest::SetBots { count } => format!("{scope} has {}", counted(count, "bot")),
+        NightRequest::SetTournament { come_outs: Some(count) } => {
+            format!("{scope} is a tournament: three rounds of {}", counted(count, "come-out"))
+        }
+        NightRequest::SetTournament { come_outs: None } => format!("{scope} is not a tournament"),
         _ if game.is_in_lobby() => format!(
             "night {} waits in the lobby at table {}\n{}\nWhen everybody is in, run: bitcraps \
              game start",
             game.night,
             game.table,
-            terms(&game)
+            Condition::of(&game).terms.join("\n")
         ),
         _ => format!("night {} has begun at table {}", game.night, game.table),
     })
@@ -102,51 +105,6 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
     }
 }
 
-/// Describes how the night is won, its re-buys and its equal chips, in one line.
-pub(crate) fn terms(game: &GameView) -> String {
-    let plan = game.plan.clone().unwrap_or_default();
-    let goal =
-        plan.goal.map(|it| format!(" after {} and the last hand", counted(it.rolls, "roll")));
-    let winner = format!("The best net result{} wins", goal.unwrap_or_default());
-    let rebuys = plan.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
-    let chips = plan.equal_chips.map(|it| format!("everybody is topped up to {}", grouped(it)));
-    [Some(winner), rebuys, chips].into_iter().flatten().collect::<Vec<_>>().join("; ") + "."
-}
-
-/// Whether the night has terms that players should know before they bet.
-pub(crate) fn is_contest(game: &GameView) -> bool {
-    game.plan.as_ref().is_some_and(|plan| {
-        plan.lobby || plan.goal.is_some() || plan.rebuys.is_some() || plan.equal_chips.is_some()
-    })
-}
-
-/// Says who has come to the lobby.
-pub(super) fn attendance(game: &GameView) -> String {
-    let names = arrivals(game);
-    format!("{} so far", if names.is_empty() { "nobody".into() } else { names.join(", ") })
-}
-
-fn arrivals(game: &GameView) -> Vec<&str> {
-    let has_come = |key: &String| game.plan.as_ref().is_some_and(|it| it.arrivals.contains(key));
-    let rows = game.overall.players.iter().filter(|row| has_come(&row.player.peer));
-    rows.map(|row| row.player.called.as_str()).collect()
-}
-
-/// Describes the lobby or any break, the goal and the limit, as parts of one line.
-pub(crate) fn summary(game: &GameView) -> String {
-    let Some(plan) = &game.plan else { return String::new() };
-    let goal = plan.goal.zip(game.round).map(|(goal, round)| match goal.left(round) {
-        0 => "the last hand is being played".to_owned(),
-        left => format!("{left} of {} left", counted(goal.rolls, "roll")),
-    });
-    let rebuys = plan.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
-    let breaks = plan.breaks_off.then(|| "no breaks".into());
-    let lobby = game.is_in_lobby().then(|| LOBBY.into());
-    let chips = plan.equal_chips.map(|chips| format!("equal chips of {}", grouped(chips)));
-    let parts = [lobby, hold(game).map(|hold| describe(game, hold)), goal, rebuys, chips, breaks];
-    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
-}
-
 /// Returns the break or rest, if the table is paused for one.
 pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
     game.plan.as_ref()?.hold.as_ref().filter(|_| game.paused)
@@ -164,21 +122,44 @@ pub(crate) fn is_out_of_rebuys(game: &GameView, player: &str) -> bool {
     game.plan.as_ref().is_some_and(|plan| !plan.allows_rebuy(player, bought_in, game.buy_in))
 }
 
+/// Explains why a player [`is_out_of_rebuys`].
+pub(crate) fn no_rebuys(game: &GameView) -> &'static str {
+    match game.tournament() {
+        Some(_) => {
+            "a tournament has no re-buys; if you run out, you get the stake at each come-out"
+        }
+        None => "you have had all re-buys that the host allows tonight",
+    }
+}
+
 /// Describes, for the host's console, what the host's program has done between two views.
 pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
     let is_reached = |plan: &NightPlan| {
         plan.goal.zip(now.round).is_some_and(|(goal, round)| goal.left(round) <= 1)
     };
     let mut lines = Vec::new();
-    if now.is_in_lobby() && (!before.is_in_lobby() || arrivals(now).len() > arrivals(before).len())
-    {
-        lines.push(format!("in the lobby: {}. {HOW_TO_START}", attendance(now)));
+    let [old, new] = [before, now].map(Condition::of);
+    if before.night == now.night && before.tournament().is_some() != now.tournament().is_some() {
+        lines.extend(new.terms.iter().cloned());
+    }
+    if now.is_in_lobby() && !before.is_in_lobby() {
+        lines.push(format!("in the lobby: {} so far. {HOW_TO_START}", new.attendance()));
+    } else if now.is_in_lobby() && new.players.len() > old.players.len() {
+        lines.push(format!("in the lobby: {} so far", new.attendance()));
     } else if before.is_in_lobby() && !now.paused && now.round.is_some() {
         lines.push("everybody is in: bets are open".into());
     }
+    lines.extend(tournament::round_news(before, now));
+    // On other nights, phones come and go without consequence.
+    if now.is_in_lobby() || now.tournament().is_some() {
+        lines.extend(connection_news(&old, &new, now));
+    }
+    // A game that is full needs other advice than a new link.
+    let links = old.link.zip(new.link).filter(|_| !now.is_full);
+    lines.extend(links.and_then(|(old, new)| new.news(&old)));
     match (hold(before), hold(now)) {
         (None, Some(hold)) => {
-            lines.push(format!("{}; to play on, type: resume", describe(now, hold)))
+            lines.push(format!("{}; to play on, type: resume", describe_hold(now, hold)))
         }
         (Some(_), None) if !now.paused && now.round.is_some() => lines.push("play goes on".into()),
         _ => {}
@@ -189,11 +170,11 @@ pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
     lines
 }
 
-pub(crate) fn describe(game: &GameView, hold: &Hold) -> String {
-    let mut players = game.overall.players.iter().map(|row| &row.player);
-    match (hold.kind, players.find(|player| Some(&player.peer) == hold.by.as_ref())) {
-        (HoldKind::Break, Some(player)) => format!("{} has called a break", player.called),
-        (HoldKind::Break, None) => "a player has called a break".into(),
-        (HoldKind::Rest, _) => "play rests: everybody with bets is away".into(),
-    }
+fn connection_news(before: &Condition, now: &Condition, game: &GameView) -> Vec<String> {
+    let changed = now.players.iter().filter(|player| {
+        before.players.iter().any(|it| it.peer == player.peer && it.offline != player.offline)
+            && game.muted.iter().all(|muted| muted.peer != player.peer)
+    });
+    let state = |is_offline| if is_offline { "offline" } else { "back" };
+    changed.map(|player| format!("{} is {}", player.called, state(player.offline))).collect()
 }

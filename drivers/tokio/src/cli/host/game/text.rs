@@ -1,14 +1,20 @@
 //! A game as text: its state, its open requests, and the changes between two views of it.
 
-use bitcraps_host::api::{GameInvitationView, GameView, Timeline};
+use bitcraps_host::api::{GameView, Timeline};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use super::{plan, room};
+use super::condition::Condition;
+use super::room;
 use crate::cli::output::{grouped, plain, quantity};
 
 /// Describes a game. Its host also sees the commands that answer requests.
-pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> String {
+pub(crate) fn game(
+    game: &GameView,
+    condition: &Condition,
+    is_host: bool,
+    timeline: &Timeline,
+) -> String {
     let started = local_time(timeline.local_ms(game.started_ms));
     let state = match (game.closing, game.paused, game.last_hand) {
         (true, ..) => ", closing",
@@ -21,13 +27,16 @@ pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> Strin
         Some(name) => format!("{} \"{}\"{state}", game.table, plain(name)),
         None => format!("{}, closed", game.table),
     };
+    let escrow = game.invitation.as_ref().filter(|link| link.escrow > 0);
+    let escrow =
+        escrow.map(|link| format!("{} set aside for the link", quantity(link.escrow, "chip")));
     [
         line("host", &game.host.called),
         line("night", &format!("{}, since {started}", game.night)),
         line("table", &table),
-        line("tonight", &plan::summary(game)),
+        night(condition, is_host),
         line("buy-in", &quantity(game.buy_in, "chip")),
-        line("link", &game.invitation.as_ref().map_or("none".to_owned(), invitation)),
+        line("escrow", &escrow.unwrap_or_default()),
         line("members", &list(game.overall.players.iter().map(|row| &row.player.called))),
         line("removed", &list(game.removed.iter().map(|it| &it.called))),
         line("muted", &list(game.muted.iter().map(|it| &it.called))),
@@ -36,7 +45,16 @@ pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> Strin
     .concat()
 }
 
-/// Lists the lobby, the open requests by kind, and any lack of room for new members.
+/// Formats a night's condition as labelled lines.
+pub(crate) fn night(condition: &Condition, is_host: bool) -> String {
+    let mut previous = "";
+    let lines = condition.rows(is_host).into_iter().map(|(label, text)| {
+        line(if std::mem::replace(&mut previous, label) == label { "" } else { label }, &text)
+    });
+    lines.collect()
+}
+
+/// Lists the open requests by kind, and any lack of room for new members.
 pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
     let kinds = [
         ("waiting", &game.waiting, "to let them in: bitcraps game admit --all"),
@@ -48,14 +66,7 @@ pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
         line(label, &if has_hint { format!("{names}; {hint}") } else { names })
     });
     let room = if is_host { room::advice(game) } else { room::state(game) };
-    let lobby = (is_host && game.is_in_lobby())
-        .then(|| format!("{}; when everybody is in: bitcraps game start", plan::attendance(game)));
-    [
-        line("lobby", &lobby.unwrap_or_default()),
-        lines.concat(),
-        line("room", &room.unwrap_or_default()),
-    ]
-    .concat()
+    [lines.concat(), line("room", &room.unwrap_or_default())].concat()
 }
 
 /// Returns the sentences that tell the account `own` what has changed: requests, received chips and
@@ -87,6 +98,9 @@ pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<
             vec!["Your re-buy request was declined or withdrawn.".to_owned()]
         }
         0 => Vec::new(),
+        chips if now.tournament().is_some() => {
+            vec![format!("The host has added {}.", quantity(chips, "chip"))]
+        }
         chips => vec![format!("You bought in for {}.", quantity(chips, "chip"))],
     }
 }
@@ -97,19 +111,13 @@ pub(crate) fn bought_in(game: &GameView, player: &str) -> u64 {
     row.map_or(0, |row| row.bought_in)
 }
 
-pub(crate) fn wants_rebuy(game: &GameView, player: &str) -> bool {
-    game.rebuys.iter().any(|it| it.peer == player)
+/// Returns a member's chips, including those on the game's table.
+pub(crate) fn chips(game: &GameView, player: &str) -> Option<u64> {
+    game.overall.players.iter().find(|row| row.player.peer == player).map(|row| row.chips)
 }
 
-fn invitation(view: &GameInvitationView) -> String {
-    let places = format!("{} of {} places taken", view.taken, view.places);
-    if view.revoked {
-        return format!("revoked, {places}");
-    }
-    let expires = if view.expired { "expired" } else { "expires" };
-    let approval = if view.needs_approval { ", needs approval" } else { "" };
-    let (time, escrow) = (local_time(view.expires_ms), grouped(view.escrow));
-    format!("{places}{approval}, {expires} {time}, {escrow} chips set aside")
+pub(crate) fn wants_rebuy(game: &GameView, player: &str) -> bool {
+    game.rebuys.iter().any(|it| it.peer == player)
 }
 
 pub(crate) fn local_time(unix_ms: u64) -> String {

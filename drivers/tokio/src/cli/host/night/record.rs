@@ -10,8 +10,8 @@ use clap::Parser;
 
 use super::plan::without_additions;
 use crate::cli::args::{Host, HouseOptions};
+use crate::cli::host::game::condition::main_rules;
 use crate::cli::host::table::{has_rules_file, house_rules};
-use crate::cli::output::grouped;
 use crate::cli::shell;
 
 /// The flags of [`HouseOptions`].
@@ -159,19 +159,7 @@ fn file_of(night: u32) -> String {
 
 /// Names the changes that players notice first.
 fn differences(old: &Rules, new: &Rules) -> String {
-    let terms = |rules: &Rules| {
-        let odds = [rules.odds.four_ten, rules.odds.five_nine, rules.odds.six_eight];
-        let odds = odds.map(|odds| odds.to_string().trim_end_matches(":1").to_owned());
-        let is_uniform = odds.iter().all(|it| *it == odds[0]);
-        [
-            ("", if rules.crapless { "crapless" } else { "standard" }.to_owned()),
-            ("minimum ", grouped(rules.limits.line.min.0)),
-            ("maximum ", grouped(rules.limits.line.max.0)),
-            ("odds ", if is_uniform { odds[0].clone() } else { odds.join("-") } + "x"),
-            ("betting time ", format!("{} s", rules.window_ms / 1000)),
-        ]
-    };
-    let changed = terms(old).into_iter().zip(terms(new)).filter(|(old, new)| old != new);
+    let changed = main_rules(old).into_iter().zip(main_rules(new)).filter(|(old, new)| old != new);
     let changes: Vec<_> =
         changed.map(|((term, old), (_, new))| format!("{term}{new} (was {old})")).collect();
     if changes.is_empty() { "other payouts or limits".into() } else { changes.join(", ") }

@@ -14,6 +14,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::{find, unless_closed};
 use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
+use crate::cli::host::game::tournament::after_readmission;
 use crate::cli::output::{chat, grouped, hosting, plain, seat, words};
 use crate::cli::session::Session;
 
@@ -78,6 +79,7 @@ impl<'s> Watch<'s> {
     async fn start(session: &'s Session, id: u32) -> anyhow::Result<Self> {
         let client = &session.client;
         let (view, seat) = (client.hosted_table(id).await?, client.seat(id, None).await?);
+        let seat = after_readmission(client, &view.table.owner, None, seat).await?;
         let StatusView { waiting_for, .. } = client.status().await?;
         let mut watch = Self {
             session,
@@ -153,7 +155,11 @@ impl<'s> Watch<'s> {
         if view == self.view {
             return Ok(());
         }
-        let Some(seat) = unless_closed(client.seat(self.id, None).await)? else {
+        let seat = async {
+            let seat = client.seat(self.id, None).await?;
+            after_readmission(client, &view.table.owner, Some(&self.seat), seat).await
+        };
+        let Some(seat) = unless_closed(seat.await)? else {
             return self.finish().await;
         };
         let before = std::mem::replace(&mut self.view, view).table;

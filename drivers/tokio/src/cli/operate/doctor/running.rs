@@ -57,10 +57,12 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         checks.extend((!lines.is_empty()).then(|| check("rules", Ok(lines.join("; ")))));
     }
     // This is advice rather than a failure, because the members play on.
-    let hosted = game::try_hosted(client, &condition.status.peer).await;
-    checks.extend(hosted.as_ref().and_then(room::advice).map(|advice| check("game", Ok(advice))));
-    let plan = hosted.as_ref().map(game::plan::summary).filter(|plan| !plan.is_empty());
-    checks.extend(plan.map(|plan| check("night", Ok(plan))));
+    if let Some((game, night)) = game::try_night(client, &condition.status.peer).await {
+        let is_host = game.host.peer == condition.status.peer;
+        checks.extend(room::advice(&game).filter(|_| is_host).map(|it| check("game", Ok(it))));
+        let rows = game::text::night(&night, is_host);
+        checks.push(check("night", Ok(format!("number {}\n{}", game.night, rows.trim_end()))));
+    }
     if let Some(failure) = &condition.build_failure {
         let next = "report this bug; restart the node if transactions stay pending";
         checks.push(check("proposals", Err((failure.clone(), next))));

@@ -33,7 +33,7 @@ impl Screen {
             Mode::Table => self.press_at_table(key.code),
             Mode::Tables { chosen } => self.press_in_list(key.code, chosen),
             Mode::Pick { task, text, chosen } => self.press_in_pick(key.code, task, &text, chosen),
-            Mode::Chat { text } => self.press_in_chat(key.code, &text),
+            Mode::Chat { text } | Mode::Name { text } => self.press_in_text(key.code, &text),
             Mode::Night(page) => self.press_in_page(key.code, page),
             Mode::Help { page } => {
                 self.mode = match key.code {
@@ -57,7 +57,8 @@ impl Screen {
 
     /// Edits the input text, if the mode has one.
     fn edit(&mut self, change: impl FnOnce(&mut String)) {
-        if let Mode::Pick { text, .. } | Mode::Chat { text } = &mut self.mode {
+        if let Mode::Pick { text, .. } | Mode::Chat { text } | Mode::Name { text } = &mut self.mode
+        {
             change(text);
             while text.len() > MAX_TEXT_BYTES {
                 text.pop();
@@ -98,6 +99,7 @@ impl Screen {
             'x' => self.mode = pick(Task::Down, ""),
             'w' => self.mode = pick(Task::Toggle, ""),
             't' => self.mode = Mode::Chat { text: String::new() },
+            'n' => self.mode = Mode::Name { text: String::new() },
             '?' => self.mode = Mode::Help { page: 0 },
             'm' => return Some(Request::Visit(None)),
             'q' => return Some(Request::Quit),
@@ -107,6 +109,7 @@ impl Screen {
             }
             'S' => {
                 let (table, _) = self.round()?;
+                self.night.autoplay.on_stand();
                 return self.act("leaving the table", OperationRequest::Stand { table });
             }
             letter => match bet_of(letter) {
@@ -136,13 +139,18 @@ impl Screen {
         None
     }
 
-    fn press_in_chat(&mut self, code: KeyCode, text: &str) -> Option<Request> {
+    fn press_in_text(&mut self, code: KeyCode, text: &str) -> Option<Request> {
         match code {
             KeyCode::Esc => self.mode = self.home(),
             KeyCode::Enter => {
+                let is_name = matches!(self.mode, Mode::Name { .. });
                 self.mode = self.home();
                 if text.trim().is_empty() {
                     return None;
+                }
+                if is_name {
+                    return self
+                        .act("your name", OperationRequest::SetName { name: text.trim().into() });
                 }
                 return Some(self.say(text.trim()));
             }

@@ -12,10 +12,10 @@ use super::super::draw::hints;
 use super::super::model::{Game, Screen};
 use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
 use super::{NO_GAME, Page, Row, Wish, text};
+use crate::cli::host::game::condition::{Condition, describe_hold};
 use crate::cli::host::game::plan;
 use crate::cli::host::game::text::wants_rebuy;
 use crate::cli::host::standings::{self, Period};
-use crate::cli::output::seat::who;
 use crate::cli::output::{grouped, plain};
 
 /// The width of the column of players in the owner's list.
@@ -24,6 +24,10 @@ const NAME_WIDTH: u16 = 44;
 const FOOT_HEIGHT: u16 = 4;
 
 const NIGHT_OVER: &str = "This night is over. For its result, run: bitcraps standings --nights";
+
+const HOST_STOPPED: &str =
+    "The host has stopped. Your chips and bets are kept, and play goes on when the host is back.";
+const NO_NAME: &str = "Press n to choose your name.";
 
 type Hint = (&'static str, &'static str);
 
@@ -45,12 +49,16 @@ pub(in crate::cli::screen) fn page(
     let foot = Rect { y: body.y + height, height: FOOT_HEIGHT, ..body };
     let offer = rematch_offer(screen).filter(|_| matches!(page, Page::Standings { .. }));
     let (notice, style) = match (&screen.connection_error, &offer, &screen.notice) {
-        (Some(error), ..) => (error, theme.bad()),
-        (None, Some(offer), _) => (offer, theme.key()),
+        _ if screen.night.has_host_stopped => (HOST_STOPPED, theme.key()),
+        (Some(error), ..) => (error.as_str(), theme.bad()),
+        (None, Some(offer), _) => (offer.as_str(), theme.key()),
         (None, None, notice) => {
-            (&notice.text, if notice.is_error { theme.bad() } else { Style::new() })
+            (notice.text.as_str(), if notice.is_error { theme.bad() } else { Style::new() })
         }
     };
+    if let Some(outcome) = &screen.night.outcome {
+        write(buffer, area, 1, &Line::from(Span::styled(format!(" {outcome}"), theme.good())));
+    }
     wrap(buffer, foot, 0, &plain(notice), style, 2);
     for (row, keys) in (2..).zip(keys) {
         write(buffer, foot, row, &hints(theme, &keys));
@@ -66,23 +74,20 @@ pub(in crate::cli::screen) fn lobby(
     area: Rect,
 ) {
     let own = &table.seat.player;
-    let seated: Vec<_> = table.table.seats.iter().map(|seat| &seat.player).collect();
-    let others = game.tonight.players.iter().map(|row| &row.player);
-    let others = others.filter(|it| it.peer != game.host.peer && !seated.contains(&&it.peer));
-    let players =
-        seated.iter().filter(|key| ***key != game.host.peer).map(|key| who(&table.seat, key));
-    let players: Vec<_> = players.chain(others.map(|it| plain(&it.called))).collect();
-    let arrivals = match players.len() {
+    let hosted = table.seat.hosting.as_ref().map(|hosting| (&table.table, hosting));
+    let condition = Condition::new(game, hosted).seen_by(own);
+    let arrivals = match condition.players.len() {
         0 => "Nobody has come yet.".to_owned(),
-        count => format!("Here ({count}): {}", players.join(", ")),
+        count => format!("Here ({count}): {}", plain(&condition.attendance())),
     };
     let next =
         if game.host.peer == *own { "press Enter once everybody is in" } else { plan::LOBBY };
     let paragraphs = [
         (format!("Lobby of night {}", game.night), BOLD),
-        (text::terms(game).unwrap_or_default(), Style::new()),
+        (condition.terms.join(" "), Style::new()),
         (arrivals, Style::new()),
         (text::sentence(next), theme.key()),
+        (condition.house_rules.map(|it| format!("House rules: {it}.")).unwrap_or_default(), FAINT),
     ];
     let area = Rect { x: area.x + 1, width: area.width - 3, ..area };
     let mut row = 0;
@@ -99,13 +104,24 @@ fn rematch_offer(screen: &Screen) -> Option<String> {
 /// Returns the reminder that is shown at the table: of open requests, or else of the night's plan.
 pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<String> {
     let Some(game) = &screen.night.game else { return rematch_offer(screen) };
+    let name = text::is_unnamed(game, &table.seat.player).then(|| NO_NAME.to_owned());
     requests(game, table).or_else(|| {
         if game.is_in_lobby() {
-            return None;
+            return name;
         }
-        let hold = plan::hold(game).map(|hold| plan::describe(game, hold) + "; B plays on");
-        let text = hold.unwrap_or_else(|| plan::summary(game));
-        (!text.is_empty()).then(|| format!("{text}."))
+        if let Some(hold) = plan::hold(game) {
+            return Some(format!("{}; B plays on.", describe_hold(game, hold)));
+        }
+        let progress = match screen.position() {
+            Some(it) => it
+                .excess()
+                .or_else(|| it.target(game))
+                .or_else(|| Some(text::sentence(&it.progress()))),
+            None => {
+                Some(Condition::of(game).progress).filter(|it| !it.is_empty()).map(|it| it + ".")
+            }
+        };
+        [progress, name].into_iter().flatten().reduce(|first, second| format!("{first} {second}"))
     })
 }
 
@@ -127,7 +143,11 @@ pub(in crate::cli::screen) fn table_hints(screen: &Screen) -> [Option<Hint>; 2] 
     if screen.game.as_ref().is_some_and(Game::has_tools) {
         [Some(("H", "host tools")), standings]
     } else {
-        [standings.map(|_| ("r", "re-buy")), standings]
+        let hint = |game: &GameView| match game.tournament() {
+            Some(_) => ("g", "pass dice"),
+            None => ("r", "re-buy"),
+        };
+        [screen.night.game.as_ref().map(hint), standings]
     }
 }
 
@@ -144,7 +164,8 @@ fn standings(
         true => vec![("a", "play again"), ("e", "play again with equal chips")],
         false => Vec::new(),
     };
-    let keys = [again, vec![("Space", other), ("↑↓", "scroll"), ("Esc", "back")]];
+    let exit = if screen.night.has_host_stopped { ("q", "quit") } else { ("Esc", "back") };
+    let keys = [again, vec![("Space", other), ("↑↓", "scroll"), exit]];
     let Some(game) = &screen.night.game else {
         let why = if screen.night.rematch.is_some() { NIGHT_OVER } else { NO_GAME };
         write(buffer, area, 0, &Line::from(Span::styled(why, FAINT)));
@@ -153,7 +174,8 @@ fn standings(
     let mut lines = standings::lines(game, period).into_iter();
     write(buffer, area, 0, &Line::from(Span::styled(lines.next().unwrap_or_default(), BOLD)));
     let advice = screen.night.is_host.then(|| text::BANK_ADVICE.to_owned());
-    let notes = [text::terms(game), advice].into_iter().flatten();
+    let terms = Some(Condition::of(game).terms.join(" ")).filter(|terms| !terms.is_empty());
+    let notes = [terms, advice].into_iter().flatten();
     let notes =
         notes.flat_map(|note| once(String::new()).chain(wrap_lines(&note, area.width.into())));
     let notes = notes.map(|note| Span::styled(note, FAINT));

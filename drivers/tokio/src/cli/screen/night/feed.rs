@@ -9,6 +9,8 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::cli::host::game::tournament;
+
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The additional interval per member on a light node, which needs two proofs for each.
 const LIGHT_INTERVAL_PER_MEMBER: Duration = Duration::from_millis(500);
@@ -19,6 +21,8 @@ pub(in crate::cli::screen) struct Update {
     pub(in crate::cli::screen) game: Option<GameView>,
     /// The same host's game, once it has moved on from this table.
     pub(in crate::cli::screen) rematch: Option<GameView>,
+    /// The result of `game`, if it was a tournament and has closed.
+    pub(in crate::cli::screen) outcome: Option<String>,
 }
 
 /// Follows a table's game until it is dropped, also after the table has closed.
@@ -66,7 +70,12 @@ async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result
         let members = proved.map_or(0, |game| game.overall.players.len() as u32);
         let rematch = game.take_if(|game| game.table != table).filter(|_| was_here);
         was_here |= game.is_some();
-        if updates.send(Update { own: status.peer.clone(), game, rematch }).await.is_err() {
+        let outcome = match &game {
+            Some(game) => tournament::outcome(client, game).await,
+            None => None,
+        };
+        if updates.send(Update { own: status.peer.clone(), game, rematch, outcome }).await.is_err()
+        {
             return Ok(());
         }
         sleep(POLL_INTERVAL + LIGHT_INTERVAL_PER_MEMBER * members).await;

@@ -4,18 +4,25 @@
 //! This file holds their state and keys. [`draw`] renders them, [`feed`] fetches the game, and
 //! [`plain`] offers the same in line mode.
 
+pub(super) mod autoplay;
 pub(super) mod draw;
 pub(super) mod feed;
 pub(super) mod plain;
+pub(super) mod position;
+pub(super) mod stop;
 pub(super) mod text;
+
+use std::time::Instant;
 
 use bitcraps_host::api::night::{BACK, BREAK};
 use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
 use crossterm::event::KeyCode;
 
+use self::autoplay::Autoplay;
+use self::position::Position;
 use super::model::{Game, Mode, Request, Screen};
-use crate::cli::host::game::plan;
 use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
+use crate::cli::host::game::{plan, tournament};
 use crate::cli::host::standings::{self, Period};
 use crate::cli::output::quantity;
 use crate::cli::output::seat::who;
@@ -25,6 +32,11 @@ const NO_GAME: &str = "no game is hosted at this table, so it has no standings o
 #[derive(Clone, Debug, Default)]
 pub(super) struct Night {
     pub(super) game: Option<GameView>,
+    pub(super) autoplay: Autoplay,
+    /// The result of a tournament that has closed.
+    pub(super) outcome: Option<String>,
+    /// Whether play has ceased because the host has stopped.
+    pub(super) has_host_stopped: bool,
     /// The host's later night, at another table.
     rematch: Option<GameView>,
     /// Whether this node's account hosts the game.
@@ -122,7 +134,10 @@ impl Screen {
     pub(super) fn show_night(&mut self, game: Option<GameView>, own: &str) {
         if let Some(now) = &game {
             self.night.is_host = now.host.peer == own;
-            let news = news(self.night.game.as_ref(), now, own).join(" ");
+            let before = self.night.game.as_ref();
+            let mut news = news(before, now, own);
+            news.extend(before.and_then(|before| tournament::round_news(before, now)));
+            let news = news.join(" ");
             let is_away_from_tools = !matches!(self.mode, Mode::Night(Page::Tools { .. }));
             let has_requests = !now.waiting.is_empty() || !now.rebuys.is_empty();
             match (news.is_empty(), now.host.peer == own && has_requests && is_away_from_tools) {
@@ -136,6 +151,28 @@ impl Screen {
         }
         self.night.game = game;
         self.night.rematch = None;
+    }
+
+    /// Shows the standings in place of the table for as long as the host has stopped.
+    pub(super) fn show_host_stop(&mut self, has_stopped: bool) {
+        self.night.has_host_stopped = has_stopped;
+        self.mode = self.home();
+        self.show_info(if has_stopped { "" } else { "the host is back." });
+    }
+
+    pub(super) fn position(&self) -> Option<Position> {
+        Position::of(self.night.game.as_ref()?, self.game.as_ref()?)
+    }
+
+    /// Returns the step that is due by itself in a tournament.
+    pub(super) fn autoplay(&mut self, now: Instant) -> Option<OperationRequest> {
+        if !self.pending.is_empty()
+            || self.connection_error.is_some()
+            || self.night.has_host_stopped
+        {
+            return None;
+        }
+        self.night.autoplay.poll(self.night.game.as_ref()?, self.game.as_ref()?, now)
     }
 
     /// Notes that the game has moved on to a later night. Standings stay only if they are final.
@@ -199,7 +236,7 @@ impl Screen {
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",
             ('B', Some(game)) => return Some(self.say(if game.paused { BACK } else { BREAK })),
             (_, Some(_)) if is_owner => "you host this game: press H to approve re-buys",
-            (_, Some(game)) if plan::is_out_of_rebuys(game, &own) => plan::NO_REBUYS,
+            (_, Some(game)) if plan::is_out_of_rebuys(game, &own) => plan::no_rebuys(game),
             (_, Some(game)) => {
                 let host = game.host.peer.clone();
                 return if wants_rebuy(game, &own) {
@@ -214,6 +251,11 @@ impl Screen {
     }
 
     pub(super) fn press_in_page(&mut self, code: KeyCode, page: Page) -> Option<Request> {
+        match code {
+            KeyCode::Char('q') if self.night.has_host_stopped => return Some(Request::Quit),
+            KeyCode::Char('m') if self.night.has_host_stopped => return Some(Request::Visit(None)),
+            _ => {}
+        }
         if matches!(code, KeyCode::Esc | KeyCode::Char('q')) {
             self.mode = self.home();
             return None;

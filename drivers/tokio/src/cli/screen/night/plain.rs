@@ -1,40 +1,134 @@
-//! Re-buys, standings and the owner's tools in line mode.
+//! Re-buys, standings, tournaments and the owner's tools in line mode.
 
-use bitcraps_host::api::GameView;
+use std::cell::RefCell;
+use std::time::Instant;
+
+use anyhow::Context as _;
+use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
 
+use super::super::{feed as table_feed, model};
+use super::autoplay::Autoplay;
 use super::feed::{Feed, Update};
+use super::position::Position;
 use super::text;
-use crate::cli::args::game::Game;
-use crate::cli::args::game::GameCommand;
-use crate::cli::args::{Cli, Command, reworded};
+use crate::cli::args::game::{Game, GameCommand, join_name};
+use crate::cli::args::{Change, Cli, Command, reworded};
 use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
+use crate::cli::host::game::condition::Condition;
 use crate::cli::host::game::text::news;
+use crate::cli::host::game::tournament;
 use crate::cli::host::{game, standings};
-use crate::cli::output::aside;
+use crate::cli::output::{aside, grouped, seat};
 use crate::cli::session::Session;
 
-/// Prints new requests to the host, the answers to a player's own, and changes of the contest.
-pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> anyhow::Result<()> {
-    let (mut feed, mut before) = (Feed::start(session.client.clone(), Some(table)), None);
-    while let Some(Update { own, game, .. }) = feed.next().await {
-        if let Some(now) = &game {
-            let known = before.as_ref().map(|before| contest(before, &own)).unwrap_or_default();
-            for line in contest(now, &own).iter().filter(|line| !known.contains(line)) {
-                session.output.words(line)?;
+/// Prints the changes of the night. In a tournament, it also follows the table, for the player's
+/// position and the automatic steps.
+pub(in crate::cli::screen) async fn follow(
+    session: &Session,
+    table: u32,
+    autoplay: &RefCell<Autoplay>,
+) -> anyhow::Result<()> {
+    let client = &session.client;
+    let mut games = Feed::start(client.clone(), Some(table));
+    let mut tables: Option<table_feed::Feed> = None;
+    let mut night = None;
+    let mut printed = Vec::new();
+    loop {
+        tokio::select! {
+            Some(Update { own, game, .. }) = games.next() => {
+                if let Some(now) = &game {
+                    announce(session, night.as_ref(), now, &own)?;
+                    if tables.is_none() && now.tournament().is_some() {
+                        tables = Some(table_feed::Feed::start(client.clone(), Some(table)));
+                    }
+                }
+                night = game;
             }
-            let news = news(before.as_ref(), now, &own);
-            news.iter().try_for_each(|line| session.output.words(line))?;
-            if !news.is_empty() && now.host.peer == own {
-                session
-                    .output
-                    .words("Answer with: admit PLAYER, rebuy PLAYER or decline PLAYER")?;
+            Some(update) = async { tables.as_mut()?.next().await } => {
+                let (table_feed::Update::Table(view), Some(game)) = (update, &night) else {
+                    continue;
+                };
+                let lines = position(game, &view);
+                print_new(session, &printed, &lines)?;
+                printed = lines;
+                if let Some(step) = autoplay.borrow_mut().poll(game, &view, Instant::now()) {
+                    if matches!(step, OperationRequest::Sit { .. }) {
+                        session.output.words("Taking your seat again.")?;
+                    }
+                    table_feed::submit_quietly(client, step);
+                }
             }
+            else => return Ok(()),
         }
-        before = game;
     }
-    Ok(())
+}
+
+/// Prints new requests to the host, the answers to a player's own, and changes of the contest.
+fn announce(
+    session: &Session,
+    before: Option<&GameView>,
+    now: &GameView,
+    own: &str,
+) -> anyhow::Result<()> {
+    let known = before.map(|before| contest(before, own)).unwrap_or_default();
+    print_new(session, &known, &contest(now, own))?;
+    let mut news = news(before, now, own);
+    if !news.is_empty() && now.host.peer == own {
+        news.push("Answer with: admit PLAYER, rebuy PLAYER or decline PLAYER".into());
+    }
+    news.extend(before.and_then(|before| tournament::round_news(before, now)));
+    print_new(session, &[], &news)
+}
+
+fn print_new(session: &Session, known: &[String], lines: &[String]) -> anyhow::Result<()> {
+    let mut new = lines.iter().filter(|line| !known.contains(line));
+    Ok(new.try_for_each(|line| session.output.words(line))?)
+}
+
+/// Describes the player's position in a tournament, one line each.
+fn position(game: &GameView, view: &model::Game) -> Vec<String> {
+    let Some(position) = Position::of(game, view) else { return Vec::new() };
+    let state = text::sentence(&format!("{}; {}", position.progress(), position.purse()));
+    let due = (position.due > 0).then(|| {
+        let chips = grouped(position.due);
+        format!("{chips} due on roll {}. Type stake for Pass, or: stake dont", view.seat.round)
+    });
+    [Some(state), position.target(game), position.excess(), due].into_iter().flatten().collect()
+}
+
+/// Bets the stake that is due, on the line that `side` names, and takes a seat if necessary.
+pub(in crate::cli::screen) async fn stake(
+    session: &Session,
+    table: u32,
+    side: &str,
+) -> anyhow::Result<()> {
+    let view = table_feed::read(&session.client, table).await?;
+    let game = session.client.game(&view.table.owner).await?;
+    let position = Position::of(&game, &view).filter(|_| game.table == table);
+    let position = position.context(match game.plan {
+        Some(_) => "a stake is due only while you play in a tournament",
+        None => {
+            "this node has not heard of a tournament; the host sends the terms to those who sit"
+        }
+    })?;
+    let line = match side.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "").as_str() {
+        "" => position.side(),
+        "pass" => Bet::Pass,
+        "dont" | "dontpass" => Bet::DontPass,
+        _ => return Err(Usage("type stake for Pass, or: stake dont".into()).into()),
+    };
+    let amount = position.stake_on(line).context("no stake is due on this roll")?;
+    let change = Change { no_wait: false, idempotency_key: None };
+    if !view.seat.seated {
+        session.submit(OperationRequest::Sit { table }, change.clone()).await?;
+    }
+    let bet =
+        OperationRequest::Bet { table, round: view.seat.round, bet: line.to_string(), amount };
+    let done = format!("{} more on {}, ", grouped(amount), seat::name(line));
+    session.play(table, bet, change, &done).await
 }
 
 /// Describes the night's terms, its lobby, and the place of the account `own`, one line each.
@@ -49,14 +143,18 @@ fn contest(game: &GameView, own: &str) -> Vec<String> {
     let seat = (race.is_none() && text::needs_seat(game, own))
         .then(|| "To be counted in tonight, you need a seat: sit".to_owned());
     let advice = (is_host && race.is_some()).then(|| text::BANK_ADVICE.to_owned());
-    [text::terms(game), lobby, seat, race, advice].into_iter().flatten().collect()
+    let name = text::is_unnamed(game, own).then(|| "To choose your name, type: name NAME".into());
+    let lines = [lobby, seat, name, race, advice].into_iter().flatten();
+    Condition::of(game).terms.into_iter().chain(lines).collect()
 }
 
-/// Says how to get to the next night of `host`, after a table of theirs has closed.
+/// Names a tournament's winner and the way to the next night, after a table of `host` has closed.
 pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str) {
-    let Ok(GameView { night, table, table_name, .. }) = session.client.game(host).await else {
-        return;
-    };
+    let Ok(game) = session.client.game(host).await else { return };
+    if let Some(outcome) = tournament::outcome(&session.client, &game).await {
+        aside(&outcome);
+    }
+    let GameView { night, table, table_name, .. } = game;
     aside(&match table_name {
         Some(_) => format!("Night {night} is open. To join it: bitcraps play {table} --plain"),
         None => "If the host plays again, join the next night with: bitcraps play --plain".into(),
@@ -114,7 +212,9 @@ pub(in crate::cli::screen) async fn act(
 /// Parses a line in which the word `game` is optional. `rebuy` is the player's request, and
 /// `rebuy PLAYER` the host's payment.
 fn parse(line: &str) -> Result<Cli, Usage> {
-    let words = split(line);
+    let mut words: Vec<_> = split(line).into_iter().map(String::from).collect();
+    join_name(&mut words);
+    let words: Vec<_> = words.iter().map(String::as_str).collect();
     let start: &[&str] = match words[..] {
         ["game" | "standings" | "break", ..] | ["rebuy"] => &["bitcraps"],
         ["rebuy", next, ..] if next.starts_with("--") => &["bitcraps"],
@@ -150,7 +250,9 @@ mod tests {
     fn rebuy_is_a_payment_only_with_a_player() {
         assert!(matches!(parse("rebuy"), Ok(Command::Rebuy(it)) if !it.cancel));
         assert!(matches!(parse("rebuy --cancel"), Ok(Command::Rebuy(it)) if it.cancel));
-        for line in ["rebuy \"Anna Lee\" 1,000", "game rebuy \"Anna Lee\" 1000"] {
+        for line in
+            ["rebuy Anna Lee 1000", "rebuy \"Anna Lee\" 1,000", "game rebuy \"Anna Lee\" 1000"]
+        {
             let Ok(Command::Game(GameCommand::Tool(Game::Rebuy { player, chips, .. }))) =
                 parse(line)
             else {

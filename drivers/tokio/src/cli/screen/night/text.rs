@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
-use bitcraps_host::api::GameView;
+use bitcraps_host::api::{GameView, RankView};
 
-use crate::cli::host::game::plan;
+use crate::cli::output::labels::has_name;
 use crate::cli::output::seat::capital;
 use crate::cli::output::{grouped, signed};
 
@@ -13,7 +13,8 @@ pub(super) const BANK_ADVICE: &str = "The bank's account gets no place. To compe
     link, or run `join LINK` and then `play` with another --data-dir.";
 
 /// Describes the place of the account `own`, its gap to the best other player, and its net result:
-/// `3rd, 67 behind; net -12`. Returns `None` before a player's first bet.
+/// `3rd, 67 behind; net -12`. A tournament goes by the score, and omits the result. Returns `None`
+/// before a player's first bet.
 pub(in crate::cli::screen) fn race(game: &GameView, own: &str) -> Option<String> {
     let rows = &game.tonight.players;
     let row = rows.iter().find(|row| row.player.peer == own)?;
@@ -22,19 +23,24 @@ pub(in crate::cli::screen) fn race(game: &GameView, own: &str) -> Option<String>
     let place = match row.place {
         Some(place) => ordinal(place),
         None if is_bank && has_played => "No place (bank's account)".into(),
+        None if row.score.is_some() => "No place (skipped too many)".into(),
         None if row.is_late && has_played => "No place (came late)".into(),
         None => return None,
     };
+    let result = |row: &RankView| row.score.map_or(row.net, i128::from);
     let rivals = rows.iter().filter(|it| it.place.is_some() && it.player.peer != own);
-    let gap = rivals.map(|it| it.net).max().map(|best| {
-        let chips = grouped(u64::try_from(row.net.abs_diff(best)).unwrap_or(u64::MAX));
-        match row.net.cmp(&best) {
-            Ordering::Less => format!(", {chips} behind"),
-            Ordering::Equal => ", tied".to_owned(),
-            Ordering::Greater => format!(", {chips} ahead"),
-        }
-    });
-    Some(format!("{place}{}; net {}", gap.unwrap_or_default(), signed(row.net)))
+    let gap = rivals.filter(|it| it.score.is_some() == row.score.is_some()).map(result).max().map(
+        |best| {
+            let chips = grouped(u64::try_from(result(row).abs_diff(best)).unwrap_or(u64::MAX));
+            match result(row).cmp(&best) {
+                Ordering::Less => format!(", {chips} behind"),
+                Ordering::Equal => ", tied".to_owned(),
+                Ordering::Greater => format!(", {chips} ahead"),
+            }
+        },
+    );
+    let net = game.tournament().is_none().then(|| format!("; net {}", signed(row.net)));
+    Some([place, gap.unwrap_or_default(), net.unwrap_or_default()].concat())
 }
 
 fn ordinal(number: u64) -> String {
@@ -48,9 +54,10 @@ fn ordinal(number: u64) -> String {
     format!("{number}{suffix}")
 }
 
-/// Returns the terms of an open night as a sentence, once this node has heard them.
-pub(super) fn terms(game: &GameView) -> Option<String> {
-    (plan::is_contest(game) && game.round.is_some()).then(|| plan::terms(game))
+/// Whether the others see the member `own` only as the digits of a key.
+pub(super) fn is_unnamed(game: &GameView, own: &str) -> bool {
+    let row = game.overall.players.iter().find(|row| row.player.peer == own);
+    row.is_some_and(|row| !has_name(own, &row.player.called))
 }
 
 pub(super) fn sentence(text: &str) -> String {
@@ -65,7 +72,7 @@ pub(super) fn needs_seat(game: &GameView, own: &str) -> bool {
     // The host repeats its notices only for those who sit.
     let is_unplayed = game.tonight.players.iter().all(|row| !row.has_bet && row.on_table == 0);
     let may_be_lobby = game.plan.is_none() && game.paused && is_unplayed;
-    (game.is_in_lobby() || may_be_lobby || has_equal_chips)
+    (game.is_in_lobby() || may_be_lobby || has_equal_chips || game.tournament().is_some())
         && game.round.is_some()
         && is_member
         && may_sit

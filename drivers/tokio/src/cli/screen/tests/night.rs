@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::super::night::text::race;
 use super::{ANNA, BERT, Fixture, Request, Screen, Theme, drawn, expect, press, snapshot};
 
-const CLEO: PeerId = PeerId([0xc3; 32]);
+pub(super) const CLEO: PeerId = PeerId([0xc3; 32]);
 
 fn person(peer: PeerId) -> Value {
     let names = [(ANNA, "anna"), (BERT, "bert"), (CLEO, "cleo")];
@@ -19,7 +19,12 @@ fn person(peer: PeerId) -> Value {
 }
 
 /// A game in which Bert has bought in for `bought_in`.
-fn game(host: PeerId, waiting: &[PeerId], rebuys: &[PeerId], bought_in: u64) -> Option<GameView> {
+pub(super) fn game(
+    host: PeerId,
+    waiting: &[PeerId],
+    rebuys: &[PeerId],
+    bought_in: u64,
+) -> Option<GameView> {
     let people = |peers: &[PeerId]| peers.iter().copied().map(person).collect::<Value>();
     let row = |rank: u64, peer, bought_in: u64, chips: u64, net: i64| {
         json!({"rank": rank, "player": person(peer), "bought_in": bought_in, "chips": chips,
@@ -47,11 +52,11 @@ fn screen(owner: PeerId) -> Screen {
     screen
 }
 
-fn show(screen: &mut Screen, game: Option<GameView>) {
+pub(super) fn show(screen: &mut Screen, game: Option<GameView>) {
     screen.show_night(game, &ANNA.to_string());
 }
 
-fn sent(screen: &mut Screen, keys: &str) -> Vec<OperationRequest> {
+pub(super) fn sent(screen: &mut Screen, keys: &str) -> Vec<OperationRequest> {
     match press(screen, keys) {
         Some(Request::Act { operations, .. }) => operations,
         None => Vec::new(),
@@ -168,7 +173,7 @@ fn break_is_not_offered_or_requested_while_breaks_are_off() {
     }
 }
 
-fn picture(screen: &Screen) -> String {
+pub(super) fn picture(screen: &Screen) -> String {
     snapshot(&drawn(screen, Theme { has_colour: false, has_unicode: true }, (80, 24)), false)
 }
 

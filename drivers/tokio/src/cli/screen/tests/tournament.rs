@@ -1,0 +1,205 @@
+//! A tournament: the stake, the limit, the automatic steps and the night's condition.
+
+use std::time::{Duration, Instant};
+
+use bitcraps_api::HostingView;
+use bitcraps_host::api::night::{NightPlan, NightResults, Term};
+use bitcraps_host::api::{GameView, LineView, OperationRequest};
+use serde_json::json;
+
+use super::night::{CLEO, game, picture, sent, show};
+use super::{ANNA, BERT, Fixture, Game, Screen, press};
+use crate::cli::host::game::condition::Condition;
+use crate::cli::host::game::{plan, tournament};
+use crate::cli::host::standings::{self, Period};
+
+/// A tournament of two come-outs per round, with the scores of Anna and Bert.
+fn night(played: u32, scores: [i64; 2]) -> GameView {
+    let [anna, bert] = scores.map(|score| json!({"score": score, "missed": 10, "skipped": 1}));
+    let terms = json!({"chips": 500, "stakes": [10, 25, 50], "come_outs": 2, "played": played,
+                       "scores": {"a1a1a1a1": anna, "b2b2b2b2": bert}});
+    let plan: NightPlan = serde_json::from_value(json!({"tournament": terms})).unwrap();
+    let mut game = game(CLEO, &[], &[], 500).unwrap();
+    game.round = Some(1);
+    NightResults { tournament: plan.tournament.clone(), ..NightResults::default() }
+        .apply(&mut game);
+    game.plan = Some(plan);
+    game
+}
+
+/// Anna's view of a table at which she has the dice and Bert is ready.
+fn shooting(fixture: &Fixture) -> Game {
+    let mut view = fixture.game();
+    view.seat.hosting = Some(HostingView::default());
+    view
+}
+
+/// Her view while Bert has the dice and waits for her.
+fn awaited(fixture: &Fixture) -> Game {
+    let mut view = shooting(fixture);
+    view.seat.shooter = Some(BERT.to_string());
+    view.table.shooter = Some(BERT.to_string());
+    view.seat.hosting.as_mut().unwrap().waiting_for = vec![ANNA.to_string()];
+    view
+}
+
+fn screen(view: Game, night: GameView) -> Screen {
+    let mut screen = Screen::new(10);
+    screen.show(view);
+    show(&mut screen, Some(night));
+    screen
+}
+
+fn bet(round: u64, bet: &str, amount: u64) -> [OperationRequest; 1] {
+    [OperationRequest::Bet { table: 1, round, bet: bet.into(), amount }]
+}
+
+/// Shows `view`, and returns the first automatic step within 30 s, with its delay.
+fn first_step(
+    screen: &mut Screen,
+    view: Game,
+    now: &mut Instant,
+) -> Option<(u64, OperationRequest)> {
+    screen.show(view);
+    (0..30).find_map(|seconds| {
+        let step = screen.autoplay(*now);
+        *now += Duration::from_secs(1);
+        Some((seconds, step?))
+    })
+}
+
+#[test]
+fn one_key_completes_the_stake_once() {
+    for (bets, key, expected) in [
+        (&[][..], " ", bet(1, "pass", 25)),
+        (&[], "P", bet(1, "dont_pass", 25)),
+        (&[("dont_pass", 10)], " ", bet(1, "dont_pass", 15)),
+        (&[("dont_pass", 10)], "p", bet(1, "pass", 35)),
+    ] {
+        let mut screen = screen(awaited(&Fixture::new().sit().bet(bets)), night(2, [480, 520]));
+        assert_eq!(sent(&mut screen, key), expected);
+        assert_eq!(sent(&mut screen, key), [], "the stake is on its way");
+    }
+}
+
+#[test]
+fn notice_raises_the_stake_before_the_game_is_read_again() {
+    let mut view = awaited(&Fixture::new().sit());
+    let text = Term::Tournament(night(2, [480, 520]).tournament().cloned()).notice();
+    view.chat.push(LineView { from: CLEO.to_string(), at_ms: 0, text });
+    assert_eq!(sent(&mut screen(view, night(1, [480, 520])), "p"), bet(1, "pass", 25));
+}
+
+#[test]
+fn bets_stay_within_the_limit_and_there_are_no_rebuys() {
+    let point = Fixture::new().sit().bet(&[("pass", 25)]).roll(3, 3);
+    let mut screen = screen(awaited(&point), night(2, [42, 520]));
+    assert_eq!(sent(&mut screen, "O"), bet(2, "odds:pass", 15));
+    assert_eq!(sent(&mut screen, "f"), []);
+    assert_eq!(screen.notice.text, "Field: your limit of 42 leaves room for 2 more");
+    assert_eq!(sent(&mut screen, "r"), []);
+    assert!(screen.notice.text.starts_with("A tournament has no re-buys"), "{:?}", screen.notice);
+}
+
+#[test]
+fn screen_shows_the_score_the_stake_and_the_target() {
+    let shown = |played| picture(&screen(awaited(&Fixture::new().sit()), night(played, [-5, 60])));
+    for (played, expected) in [
+        (3, "Round 2 of 3, come-out 2 of 2, stake 25."),
+        (3, "score -5, limit 25"),
+        (3, "25 due: p for Pass, P for Don't pass"),
+        (3, "2nd, 65 behind"),
+        (5, "Last come-out, stake 50: to win, gain 66 on bert."),
+    ] {
+        assert!(shown(played).contains(expected), "no {expected} in:\n{}", shown(played));
+    }
+}
+
+#[test]
+fn ready_waits_for_the_stake_unless_the_last_one_was_skipped() {
+    let now = &mut Instant::now();
+    let ready = |round| OperationRequest::Ready { table: 1, round };
+    let table = Fixture::new().sit().bet(&[("pass", 1)]);
+    let screen = &mut screen(awaited(&table), night(2, [500, 500]));
+    assert_eq!(first_step(screen, awaited(&table), now), None);
+    let table = table.roll(1, 1);
+    assert_eq!(first_step(screen, awaited(&table), now), Some((8, ready(2))));
+    let table = table.bet(&[("pass", 25)]);
+    screen.night.autoplay.on_input(*now);
+    assert_eq!(first_step(screen, awaited(&table), now), Some((4, ready(2))));
+    let table = table.bet(&[("field", 5)]);
+    screen.night.autoplay.on_input(*now);
+    assert_eq!(first_step(screen, awaited(&table), now), Some((8, ready(2))));
+    let table = table.roll(1, 1);
+    assert_eq!(first_step(screen, awaited(&table), now), None);
+    show(screen, game(CLEO, &[], &[], 500));
+    assert_eq!(first_step(screen, awaited(&table.bet(&[("pass", 25)])), now), None);
+}
+
+#[test]
+fn idle_shooter_rolls_or_passes_the_dice() {
+    let now = &mut Instant::now();
+    let table = Fixture::new().sit();
+    let screen = &mut screen(shooting(&table), night(0, [500, 500]));
+    let pass = OperationRequest::PassDice { table: 1, round: 1 };
+    assert_eq!(first_step(screen, shooting(&table), now), Some((12, pass)));
+    let roll = OperationRequest::Roll { table: 1, round: 1 };
+    assert_eq!(first_step(screen, shooting(&table.bet(&[("pass", 10)])), now), Some((12, roll)));
+}
+
+#[test]
+fn freed_seat_is_taken_again_but_not_after_a_ban_or_leaving() {
+    let now = &mut Instant::now();
+    let seated = awaited(&Fixture::new().sit());
+    let unseated = awaited(&Fixture::new());
+    let mut banned = unseated.clone();
+    banned.seat.hosting.as_mut().unwrap().removed = vec![ANNA.to_string()];
+    let screen = &mut screen(seated.clone(), night(0, [500, 500]));
+    let sit = OperationRequest::Sit { table: 1 };
+    assert_eq!(first_step(screen, unseated.clone(), now), Some((1, sit.clone())));
+    show(screen, game(CLEO, &[], &[], 500));
+    let step = first_step(screen, unseated.clone(), now).map(|(_, step)| step);
+    assert_eq!(step, Some(sit), "the node has restarted, and lost the terms");
+    show(screen, Some(night(0, [500, 500])));
+    assert_eq!(first_step(screen, banned, now), None);
+    assert_eq!(first_step(screen, seated, now), None);
+    press(screen, "S");
+    screen.pending.clear();
+    assert_eq!(first_step(screen, unseated, now), None);
+}
+
+#[test]
+fn condition_says_who_is_offline_and_whom_the_table_waits_for() {
+    let online = night(2, [480, 520]);
+    let mut offline = online.clone();
+    offline.plan.as_mut().unwrap().offline.insert("b2b2".into());
+    let view = awaited(&Fixture::new().sit().bet(&[("pass", 25)]));
+    let condition = Condition::new(&offline, Some((&view.table, &view.seat.hosting.unwrap())));
+    assert_eq!(condition.awaited(), "bert (offline) to bet the stake; anna to be ready");
+    assert_eq!(plan::news(&online, &offline), ["bert is offline"]);
+    assert_eq!(plan::news(&offline, &online), ["bert is back"]);
+    assert_eq!(plan::news(&offline, &offline), [""; 0]);
+}
+
+#[test]
+fn rounds_standings_and_the_winner_follow_the_score() {
+    assert_eq!(
+        plan::news(&night(1, [0, 0]), &night(2, [-5, 60])),
+        ["Round 2: the stake is 25. Standings: 1. bert 60, 2. anna -5."]
+    );
+    assert_eq!(
+        standings::lines(&night(2, [-5, 60]), Period::Tonight)[..3],
+        [
+            "#  player  buy-ins   chips   net  score  missed",
+            "1  bert        500      20  -480     60      10",
+            "2  anna          0   1,120  +120     -5      10",
+        ]
+    );
+    let winner = |scores| {
+        let mut closed = night(6, scores);
+        closed.table_name = None;
+        tournament::winner(&closed).unwrap()
+    };
+    assert_eq!(winner([-5, 60]), "bert wins the tournament with 60");
+    assert_eq!(winner([60, 60]), "anna and bert share first place with 60");
+}
