@@ -1,5 +1,5 @@
 // @ts-check
-/** The TV's lobby and stakes, on the fixture node. `code.test.js` has the way there, and the invitation. */
+/** The TV's lobby, stakes and events, on the fixture node. `code.test.js` has the way there, and the invitation. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -35,6 +35,95 @@ function night(names, options) {
   };
 }
 
+const FEW = ['Maya', 'Bert', 'Chloe'];
+const TWELVE = [
+  ...FEW,
+  'Alexandra Wolfeschlegelstein',
+  'WWWWWWWWWWWWWWWWWWWW',
+  'Dev',
+  'Eli',
+  'Francesca',
+  'Gus',
+  'Hannelore',
+  'Ibrahim',
+  'Jo',
+];
+const TV_SIZES = [{ width: 960, height: 540 }, { width: 1920, height: 1080 }, SIZES.laptop];
+const HOST = keyOf(99);
+
+/**
+ * A night with terms, at which everybody sits and the third phone is off. With `played`, it is a tournament.
+ *
+ * @param {string[]} names
+ * @param {{lobby?: boolean, round?: number, played?: number, scores?: number[]}} state
+ */
+function contest(names, { lobby = false, round = 1, played, scores = [] }) {
+  const players = names.map((name) => ({ name }));
+  const answers = scene('comeout', { players, shooter: 1, round, hosting: { paused: lobby } });
+  const rows = names
+    .map((_, index) => ({ key: keyOf(index), chips: scores[index] ?? 500 }))
+    .map(({ key, chips }) => ({ key, player: { peer: key }, chips, net: chips - 500, bought_in: 500, on_table: 0 }))
+    .sort((a, b) => b.net - a.net);
+  const results = { players: rows, others_net: 0, bank_net: 0, bank_chips: 0 };
+  const shared = { table: 1, night: 1, started_ms: 0, tonight: results, overall: results };
+  const tournament = {
+    chips: 500,
+    stakes: [10, 25, 50],
+    come_outs: 8,
+    played,
+    next_roll: round,
+    scores: Object.fromEntries(scores.map((score, index) => [keyOf(index), { score, missed: 0, skipped: 0 }])),
+  };
+  return {
+    ...answers,
+    table: { ...answers.table, owner: HOST },
+    game: { ...shared, host: { peer: HOST } },
+    night: { ...shared, is_open: true },
+    terms: {
+      table: 1,
+      started_ms: 0,
+      lobby,
+      goal: played === undefined ? { rolls: 120, last_round: 120 } : null,
+      offline: [keyOf(2)],
+      tournament: played === undefined ? null : tournament,
+    },
+  };
+}
+
+/** Fails if the page or one of these parts overflows on any TV. @param {Page} page @param {string} selector */
+async function fitsEveryTv(page, selector) {
+  for (const size of TV_SIZES) {
+    await page.setViewportSize(size);
+    await drawn(page);
+    await drawn(page);
+    const overflowing = await page
+      .locator(`html, ${selector}`)
+      .evaluateAll((all) =>
+        all
+          .filter((box) => box.scrollHeight > box.clientHeight + 1 || box.scrollWidth > box.clientWidth + 1)
+          .map((box) => box.id || box.tagName),
+      );
+    assert.deepEqual({ size, overflowing }, { size, overflowing: [] });
+  }
+}
+
+/** Records the text of each banner as it appears, and returns a function that waits for the next ones. @param {Page} page */
+async function recordBanners(page) {
+  const seen = await page.locator('#tv-highlights').evaluateHandle((element) => {
+    /** @type {string[]} */
+    const seen = [];
+    new MutationObserver((changes) => {
+      const early = document.querySelector('[data-tumbling]') ? 'before the dice: ' : '';
+      for (const { target, addedNodes } of changes) if (addedNodes.length) seen.push(early + target.textContent);
+    }).observe(element, { childList: true, subtree: true });
+    return seen;
+  });
+  return async (/** @type {string[]} */ ...expected) => {
+    await page.waitForFunction(({ seen, count }) => seen.length >= count, { seen, count: expected.length });
+    assert.deepEqual(await seen.evaluate((seen) => seen.splice(0)), expected);
+  };
+}
+
 /** @param {Page} page @param {boolean} isLobby */
 const showsLobby = (page, isLobby) =>
   Promise.all([
@@ -60,6 +149,17 @@ test('the TV is a lobby until the first roll of each night', () =>
     await showsLobby(page, false);
   }));
 
+test('a night without the host’s lobby starts at a person’s first bet, even if it comes down', () => {
+  const betting = (/** @type {string} */ name) => night([name], { players: [{ name, bets: { pass: 5 } }] });
+  return screens.open(betting('bot-1'), TV, async (page) => {
+    await showsLobby(page, true);
+    await show(page, betting('Maya'));
+    await showsLobby(page, false);
+    await show(page, night(['Maya']));
+    await showsLobby(page, false);
+  });
+});
+
 test('a full lobby fits every TV, and shows people before bots', () => {
   const bots = Array.from({ length: 12 }, (_, index) => `bot-${index + 1}`);
   const people = ['Alexandra Wolfeschlegelstein', 'Bert', 'Chloe', 'Dev', 'Eli'];
@@ -73,18 +173,8 @@ test('a full lobby fits every TV, and shows people before bots', () => {
   return screens.open(answers, TV, async (page) => {
     await page.locator('#tv-welcome', { hasText: '120 rolls' }).waitFor();
     await showsLobby(page, true);
-    for (const size of [{ width: 960, height: 540 }, { width: 1920, height: 1080 }, SIZES.laptop]) {
-      await page.setViewportSize(size);
-      await page.locator('#others', { hasText: '+4' }).waitFor();
-      await drawn(page);
-      const fit = await page.evaluate(() =>
-        [
-          document.documentElement,
-          .../** @type {any} */ (document.querySelectorAll('#rail, #tv-welcome, #tv-welcome h2, #waits')),
-        ].map((box) => box.scrollHeight <= box.clientHeight + 1 && box.scrollWidth <= box.clientWidth + 1),
-      );
-      assert.deepEqual({ size, fit }, { size, fit: Array(5).fill(true) });
-    }
+    await page.locator('#others', { hasText: '+4' }).waitFor();
+    await fitsEveryTv(page, '#rail, #tv-welcome, #tv-welcome h2, #waits');
     const initials = await page
       .locator('#rail .avatar')
       .evaluateAll((all) => all.map(({ dataset }) => dataset.initial));
@@ -123,5 +213,83 @@ test('the TV marks the bets that are off, and a result covers no name', () => {
     assert.deepEqual(await tags(8), ['M 5', 'M 10 OFF']);
     assert.deepEqual((await measure(page)).faults, ['no purse']);
     await shoot(page, 'tv-off');
+  });
+});
+
+for (const [kind, played] of /** @type {const} */ ([
+  ['a night', undefined],
+  ['a tournament', 0],
+])) {
+  test(`the TV shows the felt as soon as the host starts ${kind}`, () =>
+    screens.open(contest(FEW, { lobby: true, played }), TV, async (page) => {
+      await page.locator('#tv-welcome li').first().waitFor();
+      await showsLobby(page, true);
+      await show(page, contest(FEW, { played }));
+      await showsLobby(page, false);
+      await shoot(page, 'tv-start');
+    }));
+
+  test(`a made point, a seven-out and a new leader of ${kind} get a banner once the dice have landed`, () => {
+    /** @param {number} round @param {string} call @param {number[]} scores */
+    const rolled = (round, call, scores) =>
+      afterRoll(contest(FEW, { round, played, scores }), call === 'seven_out' ? [3, 4] : [4, 4], call);
+    return screens.open(rolled(7, 'seven_out', [510, 490, 480]), { ...TV, motion: true }, async (page) => {
+      const banners = await recordBanners(page);
+      await page.locator('#goal', { hasText: 'Maya leads' }).waitFor();
+      assert.equal(await page.locator('#tv-highlights').textContent(), '');
+      await show(page, rolled(8, 'point_made', [520, 540, 470]));
+      await banners('Point made!The pass line wins.', 'Bert takes the lead!');
+      await shoot(page, 'tv-point-made');
+      await show(page, rolled(9, 'seven_out', [510, 530, 480]));
+      await banners('Seven out!The pass line loses.');
+      await page.locator('#tv-roll').waitFor({ state: 'hidden' });
+      await show(page, rolled(10, 'point_set', [530, 530, 480]));
+      await banners('Maya and Bert share the lead!');
+      await show(page, rolled(11, 'point_stays', [535, 530, 480]));
+      await banners('Maya takes the lead!');
+    });
+  });
+}
+
+test('a tournament’s lobby has the rules, each player once, and an example that moves only if it may', () =>
+  screens.open(contest(TWELVE, { lobby: true, played: 0 }), TV, async (page) => {
+    await page.locator('#tv-welcome', { hasText: '10, then 25, then 50' }).waitFor();
+    await page.locator('#rail', { hasText: 'Jo' }).waitFor();
+    await shoot(page, 'tv-lobby-twelve');
+    assert.equal(await page.locator('#tv-welcome li').count(), 3);
+    assert.deepEqual(await page.locator('bdi:visible').allTextContents(), TWELVE);
+    assert.deepEqual(await page.locator('#rail [data-state="offline"] bdi').allTextContents(), ['Chloe']);
+    assert.match(await page.locator('#tv-example').ariaSnapshot(), /An example hand[^]*Put 10 on Pass[^]*Pass wins 10/);
+    await fitsEveryTv(page, '#rail, #tv-welcome, #tv-example, #waits');
+    await audit(page);
+    const isMoving = () => document.getElementById('tv-example')?.getAnimations({ subtree: true }).length;
+    assert.equal(await page.evaluate(isMoving), 0);
+    await page.emulateMedia({ reducedMotion: 'no-preference' });
+    await page.waitForFunction(isMoving);
+  }));
+
+test('the standings cover the felt from the end of a round until the next throw', () => {
+  const scores = [640, 1255, 640, 590, 560, 500, 480, 455, 300, 120, 0, -25];
+  const playing = contest(TWELVE, { round: 20, played: 15, scores: scores.with(3, 2000) });
+  return screens.open(playing, TV, async (page) => {
+    const interval = page.locator('#tv-interval');
+    await page.locator('#tv-standings', { hasText: '2,000' }).waitFor();
+    await page.locator('#goal[data-round="2"]', { hasText: /stake 25/i }).waitFor();
+    await shoot(page, 'tv-play-twelve');
+    await fitsEveryTv(page, '#goal, #tv-standings, #waits');
+    assert.equal(await interval.textContent(), '');
+
+    const between = afterRoll(contest(TWELVE, { round: 21, played: 16, scores }), [3, 4], 'seven_out');
+    const banners = await recordBanners(page);
+    await show(page, between);
+    await banners('Seven out!The pass line loses.', 'Bert takes the lead!');
+    await shoot(page, 'tv-interval-twelve');
+    assert.match(await interval.innerText(), /^After round 2[^]*Last round: the stake is 50/);
+    const lines = await interval.locator('li').allTextContents();
+    assert.deepEqual([...lines.slice(0, 3), lines[11]], ['1 Bert 1,255', '2 Maya 640', '2 Chloe 640', '12 Jo −25']);
+    await fitsEveryTv(page, '#tv-interval, #tv-interval li');
+    await audit(page);
+    await show(page, { ...between, seat: { ...between.seat, rolling: true } });
+    assert.equal(await interval.textContent(), '');
   });
 });
