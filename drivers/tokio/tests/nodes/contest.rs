@@ -148,7 +148,7 @@ async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
     let arguments = arguments(directory, 600_000, &web, "--rolls 1 --rebuys 0 --lobby");
     let mut host = start(directory, &arguments);
     let link = host.link().await;
-    host.prints("The best net result after 1 roll and the last hand wins; 0 re-buys each.").await;
+    host.prints("Win the most chips in one shooter's turn. No extra chips if you run out.").await;
     let own = host.key().await;
     let anna = Terminal::join(directory, "anna", &link, &["--light"]);
     anna.prints("your name is").await;

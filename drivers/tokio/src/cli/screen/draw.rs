@@ -62,7 +62,7 @@ fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     } else {
         self::news(
             game,
-            position.map_or(0, |position| position.due),
+            position.filter(|_| !screen.awaits_scores()).map_or(0, |position| position.due),
             theme,
             buffer,
             below(1, news),
@@ -136,7 +136,8 @@ fn news(game: &Game, due: u64, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let row = if is_tall { 1 + lines } else { lines };
     let can_bet = !seat.rolling && hosting::obstacle(&seat, "").is_none();
     let waits = if due > 0 && can_bet {
-        Span::styled(format!("{} due: p for Pass, P for Don't pass", grouped(due)), theme.key())
+        let dont = if game.table.rules.crapless { "" } else { ", P for Don't pass" };
+        Span::styled(format!("{} due: p for Pass{dont}", grouped(due)), theme.key())
     } else {
         Span::raw(seat::capital(&seat::time(&seat, "press the space bar", "press the space bar")))
     };

@@ -116,6 +116,7 @@ impl App {
             if let Some(step) = self.screen.autoplay(Instant::now()) {
                 feed::submit_quietly(&self.session.client, step);
             }
+            self.screen.observe_stake(Instant::now());
             self.tty.draw(&self.screen)?;
             let request = tokio::select! {
                 event = keys.next() => match event {

@@ -224,6 +224,9 @@ impl Screen {
             }
             Err(why) => {
                 self.night.failed(id);
+                if pending.is_some_and(|it| it.has_line_bet()) {
+                    self.night.guard.on_stake_failed();
+                }
                 self.show_error(&format!("{label}: {why}"));
             }
         }
@@ -290,6 +293,7 @@ impl Screen {
         let mut labels = Vec::new();
         let position = self.position();
         let mut room = self.room();
+        let mut has_stake = false;
         for &(bet, amount) in stakes {
             let name = bet_name(bet);
             let choice = seat.choices.iter().find(|choice| choice.bet.to_string() == bet);
@@ -300,11 +304,14 @@ impl Screen {
                 return None;
             };
             let stake = position.as_ref().and_then(|position| position.stake_on(choice.bet));
-            if stake.is_some()
-                && self.pending.iter().any(|it| it.on("pass") + it.on("dont_pass") > 0)
-            {
+            if stake.is_some() && self.awaits_scores() {
+                self.show_error("the host is counting the scores: try again in a moment");
                 return None;
             }
+            if stake.is_some() && self.is_stake_on_its_way() {
+                return None;
+            }
+            has_stake |= stake.is_some();
             let stake = stake.map(|stake| round_stake(stake, choice));
             let amount = amount.or(stake).unwrap_or_else(|| round_stake(self.chip, choice));
             if let Some(position) = &position {
@@ -320,7 +327,15 @@ impl Screen {
             operations.push(OperationRequest::Bet { table, round, bet: bet.to_owned(), amount });
             labels.push(format!("{} on {name}", grouped(amount)));
         }
+        if let Some(position) = position.filter(|_| has_stake) {
+            self.night.guard.on_stake(&position);
+        }
         self.send(labels.join(", "), operations)
+    }
+
+    fn is_stake_on_its_way(&self) -> bool {
+        self.pending.iter().any(PendingRequest::has_line_bet)
+            || self.position().is_some_and(|it| self.night.guard.is_stake_unseen(&it))
     }
 
     /// Returns the chips that a tournament's limit leaves, after the pending bets.
@@ -398,6 +413,10 @@ impl Screen {
     fn take_next_step(&mut self) -> Option<Request> {
         if let Some(Step { name, operation, .. }) = self.next_step() {
             if let OperationRequest::Bet { bet, .. } = &operation {
+                if self.night.guard.is_offer_new {
+                    self.show_info("a stake is due: press the space bar again to bet it.");
+                    return None;
+                }
                 return self.bet(bet, None);
             }
             return self.act(name, operation);
@@ -441,6 +460,12 @@ impl Screen {
     }
 }
 
+impl Step {
+    pub(super) const fn is_stake(&self) -> bool {
+        matches!(self.operation, OperationRequest::Bet { .. })
+    }
+}
+
 impl Game {
     /// Returns the seat with its countdowns advanced to now.
     pub(super) fn seat_now(&self) -> PlayerView {
@@ -455,6 +480,10 @@ impl Game {
 impl PendingRequest {
     pub(super) fn is_roll(&self) -> bool {
         matches!(self.operations[..], [OperationRequest::Roll { .. }])
+    }
+
+    fn has_line_bet(&self) -> bool {
+        self.on("pass") > 0 || self.on("dont_pass") > 0
     }
 
     /// Returns the bets that this request places.

@@ -178,7 +178,7 @@ async fn act(
             let roll = send(client, OperationRequest::Roll { table, round }, &print_doubt).await?;
             wait_until_final(client, &roll.id, &print_doubt).await?;
         }
-        "stake" => night::plain::stake(session, table, rest).await?,
+        "stake" => night::plain::stake(session, table, rest, autoplay).await?,
         "name" if !rest.is_empty() => {
             let change = Change { no_wait: false, idempotency_key: None };
             play::account::name(session, Some(rest.trim().into()), change).await?;

@@ -174,16 +174,23 @@ fn terms(game: &GameView) -> Vec<String> {
     if let Some(tournament) = &plan.tournament {
         return tournament.rules().into();
     }
-    let goal =
-        plan.goal.map(|it| format!(" after {} and the last hand", counted(it.rolls, "roll")));
-    let rebuys = plan.rebuys.map(|it| format!("; {} each", counted(it.limit, "re-buy")));
-    let chips = plan.equal_chips.map(|it| format!("; everybody is topped up to {}", grouped(it)));
-    let parts = [goal, rebuys, chips];
-    if !plan.lobby && parts.iter().all(Option::is_none) {
+    if !plan.lobby && plan.goal.is_none() && plan.rebuys.is_none() && plan.equal_chips.is_none() {
         return Vec::new();
     }
-    let [goal, rebuys, chips] = parts.map(Option::unwrap_or_default);
-    vec![format!("The best net result{goal} wins{rebuys}{chips}.")]
+    let goal = match plan.goal.map(|it| it.rolls) {
+        None => "Win the most chips by the end of the night.".to_owned(),
+        Some(1) => "Win the most chips in one shooter's turn.".to_owned(),
+        Some(rolls) => {
+            format!("Win the most chips in {rolls} rolls, plus the shooter's last turn.")
+        }
+    };
+    let rebuys = plan.rebuys.map(|it| match it.limit {
+        0 => "No extra chips if you run out.".to_owned(),
+        1 => "You can get more chips once.".to_owned(),
+        limit => format!("You can get more chips {limit} times."),
+    });
+    let chips = plan.equal_chips.map(|it| format!("All are topped up to {} chips.", grouped(it)));
+    vec![[Some(goal), rebuys, chips].into_iter().flatten().collect::<Vec<_>>().join(" ")]
 }
 
 fn progress(game: &GameView) -> String {

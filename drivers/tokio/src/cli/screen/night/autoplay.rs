@@ -7,6 +7,8 @@ use bitcraps_host::api::{GameView, OperationRequest};
 
 use super::super::model::Game;
 use super::position::Position;
+use super::stake::ComeOuts;
+use crate::cli::host::game::tournament::line_bets;
 
 const SIT_DELAY: Duration = Duration::from_secs(1);
 /// The time from a roll, or from the stake, until Ready.
@@ -26,6 +28,7 @@ pub(in crate::cli::screen) struct Autoplay {
     /// `None` until the player has a seat or a score, or leaves.
     wants_seat: Option<bool>,
     has_skipped: bool,
+    pub(in crate::cli::screen) come_outs: ComeOuts,
 }
 
 /// Any change of this restarts the delays.
@@ -124,7 +127,7 @@ impl Autoplay {
     }
 }
 
-/// Rolls once betting is over, or passes the dice for lack of a line bet.
+/// Rolls once betting is over, or passes the dice if only others have a line bet.
 fn shooter_step(view: &Game) -> Option<OperationRequest> {
     let seat = &view.seat;
     let (table, round) = (seat.table, seat.round);
@@ -132,6 +135,9 @@ fn shooter_step(view: &Game) -> Option<OperationRequest> {
         let is_over = seat.betting_left_ms.is_none_or(|ms| ms == 0);
         return is_over.then_some(OperationRequest::Roll { table, round });
     }
-    let has_company = view.table.seats.iter().any(|it| it.player != seat.player && !it.leaving);
-    has_company.then_some(OperationRequest::PassDice { table, round })
+    let away = &seat.hosting.as_ref()?.away;
+    let mut others = view.table.seats.iter().filter(|it| it.player != seat.player && !it.leaving);
+    let can_another_roll =
+        others.any(|it| !away.contains(&it.player) && line_bets(&view.table, &it.player) != [0, 0]);
+    can_another_roll.then_some(OperationRequest::PassDice { table, round })
 }

@@ -113,6 +113,8 @@ pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<
             return Some(format!("{}; B plays on.", describe_hold(game, hold)));
         }
         let progress = match screen.position() {
+            Some(_) if screen.awaits_scores() => Some("The host is counting the scores.".into()),
+            None if text::may_lack_terms(game, &table.seat) => Some(text::SIT_FOR_TERMS.into()),
             Some(it) => it
                 .excess()
                 .or_else(|| it.target(game))

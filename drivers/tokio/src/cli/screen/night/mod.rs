@@ -9,6 +9,7 @@ pub(super) mod draw;
 pub(super) mod feed;
 pub(super) mod plain;
 pub(super) mod position;
+mod stake;
 pub(super) mod stop;
 pub(super) mod text;
 
@@ -20,6 +21,7 @@ use crossterm::event::KeyCode;
 
 use self::autoplay::Autoplay;
 use self::position::Position;
+use self::stake::KeyGuard;
 use super::model::{Game, Mode, Request, Screen};
 use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
 use crate::cli::host::game::{plan, tournament};
@@ -33,6 +35,7 @@ const NO_GAME: &str = "no game is hosted at this table, so it has no standings o
 pub(super) struct Night {
     pub(super) game: Option<GameView>,
     pub(super) autoplay: Autoplay,
+    pub(super) guard: KeyGuard,
     /// The result of a tournament that has closed.
     pub(super) outcome: Option<String>,
     /// Whether play has ceased because the host has stopped.
@@ -164,6 +167,19 @@ impl Screen {
         Position::of(self.night.game.as_ref()?, self.game.as_ref()?)
     }
 
+    /// Returns whether the stake is unknown until the host has scored the last roll.
+    pub(super) fn awaits_scores(&self) -> bool {
+        self.position().is_some_and(|it| self.night.autoplay.come_outs.is_stale(&it))
+    }
+
+    /// Notes what is about to be drawn, which decides whether a key may bet the stake.
+    pub(super) fn observe_stake(&mut self, now: Instant) {
+        let Some(position) = self.position() else { return };
+        self.night.autoplay.come_outs.observe(&position, now);
+        let is_offered = self.next_step().is_some_and(|step| step.is_stake());
+        self.night.guard.observe(&position, is_offered, self.pending.is_empty(), now);
+    }
+
     /// Returns the step that is due by itself in a tournament.
     pub(super) fn autoplay(&mut self, now: Instant) -> Option<OperationRequest> {
         if !self.pending.is_empty()
@@ -172,7 +188,11 @@ impl Screen {
         {
             return None;
         }
-        self.night.autoplay.poll(self.night.game.as_ref()?, self.game.as_ref()?, now)
+        let step = self.night.autoplay.poll(self.night.game.as_ref()?, self.game.as_ref()?, now)?;
+        if matches!(step, OperationRequest::Sit { .. }) {
+            self.show_info("taking your seat again. To leave, press S.");
+        }
+        Some(step)
     }
 
     /// Notes that the game has moved on to a later night. Standings stay only if they are final.

@@ -1,12 +1,13 @@
 //! Re-buys, standings, tournaments and the owner's tools in line mode.
 
 use std::cell::RefCell;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bitcraps_host::api::{GameView, OperationRequest};
 use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
+use tokio::time::sleep;
 
 use super::super::{feed as table_feed, model};
 use super::autoplay::Autoplay;
@@ -23,6 +24,8 @@ use crate::cli::host::game::tournament;
 use crate::cli::host::{game, standings};
 use crate::cli::output::{aside, grouped, seat};
 use crate::cli::session::Session;
+
+const SCORES_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Prints the changes of the night. In a tournament, it also follows the table, for the player's
 /// position and the automatic steps.
@@ -41,6 +44,12 @@ pub(in crate::cli::screen) async fn follow(
             Some(Update { own, game, .. }) = games.next() => {
                 if let Some(now) = &game {
                     announce(session, night.as_ref(), now, &own)?;
+                    if night.is_none()
+                        && let Ok(seat) = client.seat(table, None).await
+                        && text::may_lack_terms(now, &seat)
+                    {
+                        aside(text::SIT_FOR_TERMS);
+                    }
                     if tables.is_none() && now.tournament().is_some() {
                         tables = Some(table_feed::Feed::start(client.clone(), Some(table)));
                     }
@@ -51,12 +60,15 @@ pub(in crate::cli::screen) async fn follow(
                 let (table_feed::Update::Table(view), Some(game)) = (update, &night) else {
                     continue;
                 };
+                if Position::of(game, &view).is_some_and(|it| awaits_scores(autoplay, &it)) {
+                    continue;
+                }
                 let lines = position(game, &view);
                 print_new(session, &printed, &lines)?;
                 printed = lines;
                 if let Some(step) = autoplay.borrow_mut().poll(game, &view, Instant::now()) {
                     if matches!(step, OperationRequest::Sit { .. }) {
-                        session.output.words("Taking your seat again.")?;
+                        session.output.words("Taking your seat again. To leave, type: stand")?;
                     }
                     table_feed::submit_quietly(client, step);
                 }
@@ -83,20 +95,30 @@ fn announce(
     print_new(session, &[], &news)
 }
 
+fn awaits_scores(autoplay: &RefCell<Autoplay>, position: &Position) -> bool {
+    let come_outs = &mut autoplay.borrow_mut().come_outs;
+    come_outs.observe(position, Instant::now());
+    come_outs.is_stale(position)
+}
+
 fn print_new(session: &Session, known: &[String], lines: &[String]) -> anyhow::Result<()> {
     let mut new = lines.iter().filter(|line| !known.contains(line));
     Ok(new.try_for_each(|line| session.output.words(line))?)
 }
 
 /// Describes the player's position in a tournament, one line each.
-fn position(game: &GameView, view: &model::Game) -> Vec<String> {
+pub(in crate::cli::screen) fn position(game: &GameView, view: &model::Game) -> Vec<String> {
     let Some(position) = Position::of(game, view) else { return Vec::new() };
     let state = text::sentence(&format!("{}; {}", position.progress(), position.purse()));
     let due = (position.due > 0).then(|| {
         let chips = grouped(position.due);
-        format!("{chips} due on roll {}. Type stake for Pass, or: stake dont", view.seat.round)
+        format!("{chips} due on roll {}. Type {}", view.seat.round, stake_commands(view))
     });
     [Some(state), position.target(game), position.excess(), due].into_iter().flatten().collect()
+}
+
+const fn stake_commands(view: &model::Game) -> &'static str {
+    if view.table.rules.crapless { "stake for Pass" } else { "stake for Pass, or: stake dont" }
 }
 
 /// Bets the stake that is due, on the line that `side` names, and takes a seat if necessary.
@@ -104,21 +126,20 @@ pub(in crate::cli::screen) async fn stake(
     session: &Session,
     table: u32,
     side: &str,
+    autoplay: &RefCell<Autoplay>,
 ) -> anyhow::Result<()> {
-    let view = table_feed::read(&session.client, table).await?;
-    let game = session.client.game(&view.table.owner).await?;
-    let position = Position::of(&game, &view).filter(|_| game.table == table);
-    let position = position.context(match game.plan {
-        Some(_) => "a stake is due only while you play in a tournament",
-        None => {
-            "this node has not heard of a tournament; the host sends the terms to those who sit"
+    let (view, position) = loop {
+        let (view, position) = read_position(session, table).await?;
+        if !awaits_scores(autoplay, &position) {
+            break (view, position);
         }
-    })?;
+        sleep(SCORES_POLL_INTERVAL).await;
+    };
     let line = match side.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "").as_str() {
         "" => position.side(),
         "pass" => Bet::Pass,
         "dont" | "dontpass" => Bet::DontPass,
-        _ => return Err(Usage("type stake for Pass, or: stake dont".into()).into()),
+        _ => return Err(Usage(format!("type {}", stake_commands(&view))).into()),
     };
     let amount = position.stake_on(line).context("no stake is due on this roll")?;
     let change = Change { no_wait: false, idempotency_key: None };
@@ -129,6 +150,19 @@ pub(in crate::cli::screen) async fn stake(
         OperationRequest::Bet { table, round: view.seat.round, bet: line.to_string(), amount };
     let done = format!("{} more on {}, ", grouped(amount), seat::name(line));
     session.play(table, bet, change, &done).await
+}
+
+async fn read_position(session: &Session, table: u32) -> anyhow::Result<(model::Game, Position)> {
+    let view = table_feed::read(&session.client, table).await?;
+    let game = session.client.game(&view.table.owner).await?;
+    let position = Position::of(&game, &view).filter(|_| game.table == table);
+    let position = position.context(match game.plan {
+        Some(_) => "a stake is due only while you play in a tournament",
+        None => {
+            "this node has not heard of a tournament; the host sends the terms to those who sit"
+        }
+    })?;
+    Ok((view, position))
 }
 
 /// Describes the night's terms, its lobby, and the place of the account `own`, one line each.

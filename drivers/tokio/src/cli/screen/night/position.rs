@@ -14,9 +14,11 @@ pub(in crate::cli::screen) struct Position {
     tournament: Tournament,
     own: String,
     /// The chips on pass and on don't pass.
-    line: [u64; 2],
+    pub(super) line: [u64; 2],
+    /// The table's round.
+    pub(super) round: u64,
     on_table: u64,
-    is_come_out: bool,
+    pub(super) is_come_out: bool,
     /// The part of the stake that is missing.
     pub(in crate::cli::screen) due: u64,
 }
@@ -39,9 +41,21 @@ impl Position {
             line: tournament::line_bets(&view.table, own),
             on_table: view.seat.on_table,
             is_come_out: view.table.point.is_none(),
+            round: view.table.round,
             own: own.clone(),
             tournament,
         })
+    }
+
+    /// Returns the number of come-outs that the scores include.
+    pub(super) const fn played(&self) -> u32 {
+        self.tournament.played
+    }
+
+    /// Returns whether the tournament's current round is over once `played` come-outs are decided.
+    pub(super) fn is_round_over_after(&self, played: u32) -> bool {
+        let come_outs = self.tournament.come_outs.max(1);
+        played / come_outs > self.played() / come_outs
     }
 
     /// Returns the line bet that is nearer to the stake.

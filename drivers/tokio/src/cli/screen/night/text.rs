@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use bitcraps_host::api::{GameView, RankView};
+use bitcraps_host::api::{GameView, PlayerView, RankView};
 
 use crate::cli::output::labels::has_name;
 use crate::cli::output::seat::capital;
@@ -11,6 +11,8 @@ use crate::cli::output::{grouped, signed};
 /// The way to a place for a host in a terminal.
 pub(super) const BANK_ADVICE: &str = "The bank's account gets no place. To compete, open your host \
     link, or run `join LINK` and then `play` with another --data-dir.";
+
+pub(super) const SIT_FOR_TERMS: &str = "Sit down to get tonight's terms, if any.";
 
 /// Describes the place of the account `own`, its gap to the best other player, and its net result:
 /// `3rd, 67 behind; net -12`. A tournament goes by the score, and omits the result. Returns `None`
@@ -67,15 +69,22 @@ pub(super) fn sentence(text: &str) -> String {
 /// Returns whether the member `own` needs a seat to be listed in the lobby or to get equal chips.
 pub(super) fn needs_seat(game: &GameView, own: &str) -> bool {
     let has_equal_chips = game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
-    let is_member = game.overall.players.iter().any(|row| row.player.peer == own);
-    let may_sit = game.host.peer != own && game.removed.iter().all(|it| it.peer != own);
     // The host repeats its notices only for those who sit.
     let is_unplayed = game.tonight.players.iter().all(|row| !row.has_bet && row.on_table == 0);
     let may_be_lobby = game.plan.is_none() && game.paused && is_unplayed;
     (game.is_in_lobby() || may_be_lobby || has_equal_chips || game.tournament().is_some())
-        && game.round.is_some()
-        && is_member
-        && may_sit
+        && may_play(game, own)
+}
+
+/// Returns whether the night may have terms that this node hears only once its player sits.
+pub(super) fn may_lack_terms(game: &GameView, seat: &PlayerView) -> bool {
+    game.plan.is_none() && !seat.seated && may_play(game, &seat.player)
+}
+
+fn may_play(game: &GameView, own: &str) -> bool {
+    let is_member = game.overall.players.iter().any(|row| row.player.peer == own);
+    let may_sit = game.host.peer != own && game.removed.iter().all(|it| it.peer != own);
+    game.round.is_some() && is_member && may_sit
 }
 
 #[cfg(test)]

@@ -8,10 +8,11 @@ use bitcraps_host::api::{GameView, LineView, OperationRequest};
 use serde_json::json;
 
 use super::night::{CLEO, game, picture, sent, show};
-use super::{ANNA, BERT, Fixture, Game, Screen, press};
+use super::{ANNA, BERT, Fixture, Game, Request, Screen, press};
 use crate::cli::host::game::condition::Condition;
 use crate::cli::host::game::{plan, tournament};
 use crate::cli::host::standings::{self, Period};
+use crate::cli::screen::night::plain;
 
 /// A tournament of two come-outs per round, with the scores of Anna and Bert.
 fn night(played: u32, scores: [i64; 2]) -> GameView {
@@ -83,6 +84,92 @@ fn one_key_completes_the_stake_once() {
 }
 
 #[test]
+fn stake_is_not_repeated_before_the_table_shows_it() {
+    let now = Instant::now();
+    let screen = &mut screen(shooting(&Fixture::new().sit()), night(2, [480, 520]));
+    for outcome in [Err("refused".to_owned()), Ok(())] {
+        let Some(Request::Act { id, .. }) = press(screen, " ") else { panic!("{outcome:?}") };
+        screen.done(id, "your stake", outcome);
+    }
+    screen.observe_stake(now);
+    screen.observe_stake(now + Duration::from_secs(1));
+    for key in [" ", "p", "P"] {
+        assert_eq!(sent(screen, key), []);
+    }
+    screen.observe_stake(now + Duration::from_secs(4));
+    assert_eq!(sent(screen, " "), bet(1, "pass", 25), "the stake was returned unseen");
+}
+
+#[test]
+fn space_bar_does_not_bet_just_after_a_roll() {
+    let now = Instant::now();
+    let table = Fixture::new().sit().bet(&[("pass", 25)]);
+    let screen = &mut screen(awaited(&table), night(2, [480, 520]));
+    screen.observe_stake(now);
+    screen.show(awaited(&table.roll(1, 1)));
+    screen.observe_stake(now + Duration::from_secs(5));
+    assert_eq!(sent(screen, " "), []);
+    assert_eq!(sent(&mut screen.clone(), "P"), bet(2, "dont_pass", 25));
+    screen.observe_stake(now + Duration::from_secs(6));
+    assert_eq!(sent(screen, " "), bet(2, "pass", 25));
+}
+
+#[test]
+fn stake_waits_for_the_scores_at_the_end_of_a_round() {
+    let now = Instant::now();
+    let decided = |played| {
+        let table = Fixture::new().sit().bet(&[("pass", 10)]);
+        let mut screen = screen(awaited(&table), night(played, [500, 500]));
+        screen.observe_stake(now);
+        screen.show(awaited(&table.roll(1, 1)));
+        screen.observe_stake(now);
+        screen
+    };
+    for played in [1, 5] {
+        assert!(!picture(&decided(played)).contains(" due"));
+        assert_eq!(sent(&mut decided(played), "p"), []);
+    }
+    let scored = &mut decided(1);
+    show(scored, Some(night(2, [490, 490])));
+    assert_eq!(sent(scored, "p"), bet(2, "pass", 25));
+    let unscored = &mut decided(1);
+    unscored.observe_stake(now + Duration::from_secs(4));
+    assert_eq!(sent(unscored, "p"), bet(2, "pass", 10));
+}
+
+#[test]
+fn latecomer_without_terms_is_told_to_sit() {
+    let mut night = night(2, [480, 520]);
+    night.plan = None;
+    for (table, is_told) in [(Fixture::new(), true), (Fixture::new().sit(), false)] {
+        let shown = picture(&screen(awaited(&table), night.clone()));
+        assert_eq!(shown.contains("Sit down to get tonight's terms"), is_told, "{shown}");
+    }
+}
+
+#[test]
+fn crapless_table_offers_the_stake_only_on_pass() {
+    let (mut view, night) = (awaited(&Fixture::new().sit()), night(2, [480, 520]));
+    view.table.rules.crapless = true;
+    assert_eq!(plain::position(&night, &view)[1], "25 due on roll 1. Type stake for Pass");
+    let shown = picture(&screen(view, night));
+    assert!(shown.contains("25 due: p for Pass") && !shown.contains("P for"), "{shown}");
+}
+
+#[test]
+fn ordinary_terms_use_the_words_of_the_page() {
+    let mut game = game(CLEO, &[], &[], 500).unwrap();
+    let plan = json!({"goal": {"rolls": 12, "last_round": 12}, "equal_chips": 740,
+                      "rebuys": {"limit": 1, "max_bought_in": 1000}});
+    game.plan = Some(serde_json::from_value(plan).unwrap());
+    assert_eq!(
+        Condition::of(&game).terms,
+        ["Win the most chips in 12 rolls, plus the shooter's last turn. \
+          You can get more chips once. All are topped up to 740 chips."]
+    );
+}
+
+#[test]
 fn notice_raises_the_stake_before_the_game_is_read_again() {
     let mut view = awaited(&Fixture::new().sit());
     let text = Term::Tournament(night(2, [480, 520]).tournament().cloned()).notice();
@@ -141,10 +228,17 @@ fn idle_shooter_rolls_or_passes_the_dice() {
     let now = &mut Instant::now();
     let table = Fixture::new().sit();
     let screen = &mut screen(shooting(&table), night(0, [500, 500]));
+    assert_eq!(first_step(screen, shooting(&table), now), None, "Bert could not roll either");
+    let table = table.bet(&[("bert pass", 10)]);
+    let mut away = shooting(&table);
+    away.seat.hosting.as_mut().unwrap().away = vec![BERT.to_string()];
+    assert_eq!(first_step(screen, away, now), None);
     let pass = OperationRequest::PassDice { table: 1, round: 1 };
-    assert_eq!(first_step(screen, shooting(&table), now), Some((12, pass)));
+    assert_eq!(first_step(screen, shooting(&table), now), Some((0, pass)));
     let roll = OperationRequest::Roll { table: 1, round: 1 };
-    assert_eq!(first_step(screen, shooting(&table.bet(&[("pass", 10)])), now), Some((12, roll)));
+    let mut table = table.bet(&[("pass", 10)]);
+    table.seconds += 30;
+    assert_eq!(first_step(screen, shooting(&table), now), Some((12, roll)));
 }
 
 #[test]
@@ -157,6 +251,7 @@ fn freed_seat_is_taken_again_but_not_after_a_ban_or_leaving() {
     let screen = &mut screen(seated.clone(), night(0, [500, 500]));
     let sit = OperationRequest::Sit { table: 1 };
     assert_eq!(first_step(screen, unseated.clone(), now), Some((1, sit.clone())));
+    assert_eq!(screen.notice.text, "Taking your seat again. To leave, press S.");
     show(screen, game(CLEO, &[], &[], 500));
     let step = first_step(screen, unseated.clone(), now).map(|(_, step)| step);
     assert_eq!(step, Some(sit), "the node has restarted, and lost the terms");
