@@ -14,7 +14,7 @@ const STEPS: usize = 256;
 /// accept the same rules and actions, and agree on every price, payout and field of the table. The
 /// last byte is the step at which the table is converted to rules 3.
 ///
-/// After a first byte of 180 to 215, actions and dice build on the bets that are up. If that byte is
+/// After the prefix `guided:`, actions and dice build on the bets that are up. If the next byte is
 /// even, the table has rules 3 from the start.
 pub fn craps(bytes: &[u8]) {
     run_explained(check, bytes);
@@ -28,7 +28,8 @@ fn check(bytes: &[u8]) {
 
 /// Plays an input, and calls `observe` after each step.
 pub(super) fn play(bytes: &[u8], mut observe: impl FnMut(&Table)) -> Result<(), String> {
-    let (mut choices, is_guided) = (Choices::new(bytes), guided::is_selected(bytes));
+    let (bytes, is_guided) = guided::split(bytes);
+    let mut choices = Choices::new(bytes);
     let starts_hosted = is_guided && choices.byte().is_multiple_of(2);
     let hosted_from = if starts_hosted { Some(0) } else { bytes.last().copied() };
     let mut tables = TablePair::open(&mut Draws(&mut |end| choices.below(end)))?;

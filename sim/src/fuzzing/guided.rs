@@ -1,23 +1,18 @@
 //! Selects the guided mode of `craps` and `transactions`, whose operations build on each other.
 
-use std::ops::Range;
+/// The start of a guided input. It is long enough that no input of an earlier release has it by
+/// chance. The targets' dictionaries have it too.
+const PREFIX: &[u8] = b"guided:";
 
-/// The first bytes that select it. Committed inputs depend on these values.
-const FIRST_BYTES: Range<u8> = 180..216;
-
-/// Whether an input is guided.
-pub(super) fn is_selected(input: &[u8]) -> bool {
-    input.first().is_some_and(|first| FIRST_BYTES.contains(first))
+/// Returns an input without the prefix, and whether it is guided.
+pub(super) fn split(input: &[u8]) -> (&[u8], bool) {
+    input.strip_prefix(PREFIX).map_or((input, false), |rest| (rest, true))
 }
 
 /// Returns pseudo-random inputs of this length, and a guided variant of each.
 pub(super) fn seeds(target: &str, length: usize) -> Vec<Vec<u8>> {
-    let mut seeds = super::random_inputs(target, length);
-    let guided = FIRST_BYTES.zip(&seeds).map(|(first, seed)| [&[first], &seed[1..]].concat());
-    let guided: Vec<_> = guided.collect();
-    // Unguided inputs use the first byte modulo 2 or 4, which this preserves.
-    seeds.iter_mut().filter(|seed| is_selected(seed)).for_each(|seed| seed[0] -= 40);
-    [seeds, guided].concat()
+    let seeds = super::random_inputs(target, length).into_iter();
+    seeds.flat_map(|seed| [[PREFIX, &seed].concat(), seed]).collect()
 }
 
 #[cfg(test)]
@@ -70,12 +65,12 @@ mod tests {
     #[expect(clippy::print_stdout, reason = "`--nocapture` shows the counts")]
     fn compare_modes(kinds: usize, length: usize, chains_of: impl Fn(&[u8]) -> Chains) {
         let inputs = choose(24, 100);
-        let [unguided, guided] = [60, FIRST_BYTES.start].map(|first| {
+        let [unguided, guided] = [&[][..], PREFIX].map(|prefix| {
             let (mut rng, mut counts) = (Rng::new([1; 32]), BTreeMap::<_, usize>::new());
             for _ in 0..inputs {
-                let mut input = vec![first; length];
+                let mut input = vec![60; length];
                 rng.fill(&mut input[1..]);
-                for chain in chains_of(&input).found {
+                for chain in chains_of(&[prefix, &input].concat()).found {
                     *counts.entry(chain).or_default() += 1;
                 }
             }

@@ -40,7 +40,7 @@ thread_local! {
 /// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
 /// oracle must agree on what is legal, and on the effects, state and root of every block.
 ///
-/// After a first byte of 180 to 215, transactions build on the state of a game night.
+/// After the prefix `guided:`, transactions build on the state of a game night under the newest rules.
 pub fn transactions(bytes: &[u8]) {
     run_explained(check, bytes);
 }
@@ -53,8 +53,10 @@ fn check(bytes: &[u8]) {
 
 /// Plays an input, and calls `observe` after each step.
 pub(super) fn play(bytes: &[u8], observe: impl FnMut(&Model)) -> Result<(), String> {
-    let (mut choices, is_guided) = (Choices::new(bytes), guided::is_selected(bytes));
-    let (version, first) = (rules_of(bytes), usize::from(choices.byte()));
+    let (bytes, is_guided) = guided::split(bytes);
+    let version = if is_guided { rules::NEWEST } else { rules_of(bytes) };
+    let mut choices = Choices::new(bytes);
+    let first = usize::from(choices.byte());
     STARTS.with(|starts| {
         let starts = &starts[(version - rules::FIRST) as usize];
         let start = &starts[if is_guided { 0 } else { first % starts.len() }];
