@@ -42,14 +42,15 @@ pub(super) struct Refusal {
 }
 
 impl Outbox {
-    /// Stops believing an acceptance that no block has borne out, if an honest validator has refused
-    /// the transaction. One peer's lie would otherwise keep it pending until it expires.
+    /// Stops believing an acceptance or a report of overload, if an honest validator has refused the
+    /// transaction and no block has it. One peer's lie would otherwise keep it pending until it expires.
     pub(super) fn overrule_acceptances(&mut self, follower: &Follower) {
         let validators = follower.validators();
         if validators.hooks().has_later(LaterFlaw::AcceptanceBelieved) {
             return;
         }
-        for sent in self.sent.values_mut().filter(|it| it.is_accepted() && it.used.is_none()) {
+        let is_pending = |it: &&mut Sent| !it.is_overruled && !it.is_refused() && it.used.is_none();
+        for sent in self.sent.values_mut().filter(is_pending) {
             // During a stall, the acceptance may be true and the refusals stale.
             if self.now < sent.since + INCLUSION_TIMEOUT
                 || !sent.has_missed_blocks(follower.height())
@@ -112,7 +113,8 @@ impl Outbox {
         if !sent.is_exposed || sent.report == Report::Never {
             return self.fail(id, error);
         }
-        if is_overload || sent.report == Report::Accepted && rejection.is_none() {
+        let is_transient = is_overload || sent.report == Report::Accepted && rejection.is_none();
+        if is_transient && !sent.is_overruled {
             // A no-op would find no room either. It is sent again, and other peers may accept it.
             return self.accept(id);
         }

@@ -35,7 +35,7 @@ pub(super) struct Sent {
     pub(super) is_presigned: bool,
     /// Whether a copy may survive its refusal by all peers.
     pub(super) is_exposed: bool,
-    /// Whether validators' refusals outweigh any acceptance.
+    /// Whether validators' refusals outweigh any acceptance or report of overload.
     pub(super) is_overruled: bool,
     pub(super) refusal: Option<Refusal>,
     /// Peers' proofs of inclusion, held until the block's header is known.
