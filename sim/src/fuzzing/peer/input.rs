@@ -134,6 +134,10 @@ impl Step {
         if rng.below(3) == 0 {
             step.change.edit = 0;
         }
+        // A flood costs as much as hundreds of other inputs, and the sweep has the simple ones.
+        if step.verb == Verb::Flood && rng.below(8) > 0 {
+            step.verb = Verb::Burst;
+        }
         step
     }
 }

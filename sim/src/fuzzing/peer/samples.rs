@@ -79,6 +79,7 @@ impl Samples {
     /// Returns one of the distinct fields that are `wanted`.
     pub(super) fn find(&self, wanted: impl Fn(&Value) -> bool, nth: usize) -> Option<&Value> {
         let mut open: Vec<&Value> = self.0.values().flatten().map(|it| it.value()).collect();
+        open.dedup_by(|one, other| std::ptr::eq(*one, *other));
         let mut found: Vec<&Value> = Vec::new();
         let nth = nth % 32;
         while let Some(value) = open.pop().filter(|_| found.len() <= nth) {
