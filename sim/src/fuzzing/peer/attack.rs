@@ -7,7 +7,7 @@ use bitcraps_protocol::event::{Action, Event, Fault, Notice};
 use bitcraps_protocol::node::tap::{Content, Message};
 
 use super::edits::{self, Change};
-use super::flood::{LENGTHS, Origin};
+use super::flood::Origin;
 use super::forge::{self, Forger, Signing};
 use super::input::{Input, Step, Verb};
 use super::kinds::{KINDS, Role, name_of};
@@ -268,7 +268,7 @@ impl Attack<'_> {
             Some(forger.finish(value, step.signing)?.0)
         };
         if step.verb == Verb::Flood {
-            return self.net.flood(node, origin, LENGTHS, nth);
+            return self.net.flood(node, origin, origin.lengths(), nth);
         }
         if self.net.link(node, self.net.plan.neighbour).is_some() {
             for message in Vec::from_iter((0..BURST_LENGTH).map_while(|count| nth(count, forger))) {

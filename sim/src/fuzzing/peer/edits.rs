@@ -16,6 +16,8 @@ pub(super) const EMPTY: u8 = 4;
 pub(super) const BOUNDARIES: u8 = 10;
 /// The edit that selects the variant with the index [`Change::value`], and invents its fields.
 pub(super) const SWITCH: u8 = 10;
+/// No enum has more variants.
+pub(super) const VARIANTS: u8 = 64;
 const EDITS: u8 = 13;
 /// The maximum number of fields that an edit adds.
 const MAX_ADDED_FIELDS: usize = 2_048;
@@ -38,17 +40,19 @@ impl Change {
         let index = self.index_in(message);
         let field = message.nth_mut(index)?;
         if self.edit % EDITS == SWITCH && matches!(field.kind, Kind::Variant(..)) {
-            return switch_variant(message, index, u64::from(self.value % 32));
+            return switch_variant(message, index, u64::from(self.value % VARIANTS));
         }
         self.edit_for(field, samples).inspect(|edit| field.apply(edit))
     }
 
     pub(super) fn edit_for(self, field: &Value, samples: &Samples) -> Option<Edit> {
         let (edit, value) = (self.edit % EDITS, usize::from(self.value));
+        // This runs for every overheard field, and the fuzzer traces each comparison of strings.
+        let label = |it: &Value| if it.type_name.is_empty() { it.name } else { it.type_name };
         let is_alike = |other: &Value| {
-            other.type_name == field.type_name
-                && (other.name == field.name || !field.type_name.is_empty())
-                && discriminant(&other.kind) == discriminant(&field.kind)
+            discriminant(&other.kind) == discriminant(&field.kind)
+                && other.type_name.len() == field.type_name.len()
+                && label(other) == label(field)
                 && (&other.kind, &other.parts) != (&field.kind, &field.parts)
         };
         let borrowed = || samples.find(is_alike, value).cloned().map(Edit::Replace);

@@ -1,9 +1,10 @@
 //! Floods a copy of a node, and measures its memory. Its disk and its other peers stand still, so
 //! that the chain does not grow.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
-use bitcraps_protocol::event::{Action, Direction, Event, LinkId, LinkKind};
+use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::node::{LightEvent, LightOutput};
@@ -20,7 +21,12 @@ use crate::checks::memory::{bytes_of, check_flood};
 
 /// The lengths of the shortest and the longest flood. Every limit must be reached within a tenth of
 /// the longest.
-pub(super) const LENGTHS: (u64, u64) = (20, 200_000);
+const LENGTHS: (u64, u64) = (20, 200_000);
+/// Each new identity costs a key pair, and often a key exchange. These lengths pass the limits of
+/// 1,024 identities with the fewest messages.
+const IDENTITY_LENGTHS: (u64, u64) = (12, 120_000);
+/// More than the links that a node accepts.
+const CROWD_LENGTH: u64 = 450;
 /// Within the rate limits of a link.
 const INTERVAL: Duration = Duration::from_micros(250);
 
@@ -36,6 +42,8 @@ pub(super) enum Origin {
     Slow,
     /// One link, whose replies the flooder never reads.
     Deaf,
+    /// New identities at many addresses, whose links stay open.
+    Crowd,
 }
 
 struct Flooded {
@@ -47,8 +55,16 @@ struct Flooded {
 }
 
 impl Origin {
-    pub(super) const ALL: [Self; 5] =
-        [Self::OneLink, Self::NewLinks, Self::NewIdentities, Self::Slow, Self::Deaf];
+    pub(super) const ALL: [Self; 6] =
+        [Self::OneLink, Self::NewLinks, Self::NewIdentities, Self::Slow, Self::Deaf, Self::Crowd];
+
+    pub(super) const fn lengths(self) -> (u64, u64) {
+        if self.has_strangers() { IDENTITY_LENGTHS } else { LENGTHS }
+    }
+
+    pub(super) const fn has_strangers(self) -> bool {
+        matches!(self, Self::NewIdentities | Self::Crowd)
+    }
 
     pub(super) const fn description(self) -> &'static str {
         match self {
@@ -57,6 +73,7 @@ impl Origin {
             Self::Deaf => ", reading no reply",
             Self::NewLinks => ", each on a new link",
             Self::NewIdentities => ", each from a new identity",
+            Self::Crowd => ", each from a new identity that stays linked",
         }
     }
 }
@@ -92,17 +109,30 @@ impl Net {
             for count in 0..length {
                 flooded.now =
                     flooded.now + if origin == Origin::Slow { SLOW_INTERVAL } else { INTERVAL };
-                let stranger = (origin == Origin::NewIdentities)
-                    .then(|| Keypair::from_seed(Hash::of("bitcraps-sim 2027 flooder", &count).0));
+                let stranger = origin
+                    .has_strangers()
+                    .then(|| plan.simulation.signatures.equip(&stranger(count)));
                 let forger = stranger.as_ref().map_or(neighbour, |keypair| {
                     let (peer, proof) = (keypair.peer(), ProofOfWork::mine(keypair.peer(), bits));
                     Forger { keypair, address: Address { peer, proof }, ..neighbour }
                 });
-                if matches!(origin, Origin::NewLinks | Origin::NewIdentities) {
+                if origin == Origin::NewLinks || origin.has_strangers() {
                     let identity = LocalIdentity::in_the_clear(forger.address, network, bits);
-                    flooded.reconnect(LinkId((1 << 20) + count), plan.neighbour, &identity);
+                    let from = if origin == Origin::Crowd {
+                        // It forgets the previous link, which therefore stays open.
+                        flooded.link = None;
+                        crowd_endpoint(count)
+                    } else {
+                        endpoint(plan.neighbour)
+                    };
+                    flooded.reconnect(LinkId((1 << 20) + count), from, &identity);
                 }
-                let Some(link) = flooded.link else { break };
+                let Some(link) = flooded.link else {
+                    if origin == Origin::Crowd {
+                        continue;
+                    }
+                    break;
+                };
                 if let Some(frame) = message(count, forger)
                     .and_then(|it| self.tap.write(&it, forger.address.peer, plan.peer(node)))
                 {
@@ -111,19 +141,42 @@ impl Net {
             }
             bytes_of(flooded.process)
         };
-        if let Err((check, message)) = check_flood(lengths, held_after) {
+        if origin == Origin::Crowd {
+            // Each event costs time for each open link, so measuring would take ten seconds.
+            held_after(CROWD_LENGTH);
+        } else if let Err((check, message)) = check_flood(lengths, held_after) {
             self.fail(check, node, &message);
         }
     }
 }
 
+/// Returns the key pair of a new identity. Deriving it would take a third of a flood's time.
+fn stranger(count: u64) -> Keypair {
+    const CACHED: usize = (IDENTITY_LENGTHS.1 / 10) as usize;
+    static CACHE: [OnceLock<Box<Keypair>>; CACHED] = [const { OnceLock::new() }; CACHED];
+    let derive = || Keypair::from_seed(Hash::of("bitcraps-sim 2027 flooder", &count).0);
+    let slot = CACHE.get(count as usize);
+    slot.map_or_else(derive, |it| Keypair::clone(it.get_or_init(|| Box::new(derive()))))
+}
+
+fn crowd_endpoint(count: u64) -> Endpoint {
+    // The first address has many links, so that later ones can displace them.
+    let [.., high, low] = count.saturating_sub(100).to_be_bytes();
+    Endpoint { transport: Endpoint::TCP, bytes: format!("198.18.{high}.{low}:7000").into() }
+}
+
 impl Flooded {
-    fn reconnect(&mut self, link: LinkId, from: usize, identity: &LocalIdentity) -> Option<()> {
+    fn reconnect(
+        &mut self,
+        link: LinkId,
+        endpoint: Endpoint,
+        identity: &LocalIdentity,
+    ) -> Option<()> {
         if let Some(link) = self.link.replace(link) {
             self.give(Event::LinkDown { link });
         }
         let (kind, direction) = (LinkKind::Stream, Direction::Inbound);
-        self.give(Event::LinkUp { link, kind, mtu: MTU, direction, endpoint: endpoint(from) });
+        self.give(Event::LinkUp { link, kind, mtu: MTU, direction, endpoint });
         let (mut session, frame) = Session::initiate(identity, Rng::new([0; 32]), MTU, kind);
         let reply = self.give(Event::Received { link: self.link?, frame })?;
         if let Outcome::Reply(frame) = session.handle(&reply).ok()?.into_iter().next()? {

@@ -6,6 +6,7 @@ use bitcraps_protocol::block::{Closing, Header, ValidatorIndex};
 use bitcraps_protocol::chain::{Body, Genesis, Nonce, Outline, Transaction};
 use bitcraps_protocol::consensus::{Block, Decided, Justification};
 use bitcraps_protocol::identity::{Address, Context, Domain, Epoch, Keypair, Signature};
+use bitcraps_protocol::light::Reason;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::time::BlockTime;
@@ -56,7 +57,8 @@ impl Signing {
     }
 }
 
-/// Returns the fields of a message, including those inside its bodies, transactions and records.
+/// Returns the fields of a message, including those inside its bodies, transactions, records and
+/// reasons.
 pub(super) fn unpack(message: &Message) -> Value {
     try_unpack(message).expect("its numbers fit 64 bits")
 }
@@ -70,6 +72,11 @@ pub(super) fn try_unpack(message: &Message) -> Option<Value> {
 fn unpack_parts(value: &mut Value) {
     fn read<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Option<Value> {
         Value::of(&decode::<T>(bytes, usize::MAX).ok()?)
+    }
+    if value.type_name == "Reason"
+        && let Some(reason) = value.decode().and_then(|it: Reason| Value::of(&it.read()?))
+    {
+        (value.kind, value.parts) = (Kind::Bytes(Vec::new()), vec![reason]);
     }
     for part in &mut value.parts {
         if let Kind::Bytes(bytes) = &mut part.kind {

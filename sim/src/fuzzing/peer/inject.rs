@@ -2,9 +2,12 @@
 
 use bitcraps_protocol::chain::Nonce;
 use bitcraps_protocol::event::{Action, Event, Notice};
+use bitcraps_protocol::fuzzing::assert_printable;
 use bitcraps_protocol::identity::{Context, Epoch};
+use bitcraps_protocol::light::SubmitStatus;
 use bitcraps_protocol::node::Introduction;
 use bitcraps_protocol::node::tap::{Content, Message};
+use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::encode;
 
 use super::forge::Forger;
@@ -41,6 +44,7 @@ impl Net {
         let frame = self.tap.write(message, from, self.plan.peer(node));
         let frame = frame.filter(|it| it.len() <= MTU as usize && self.is_live(node))?;
         self.show_newcomer(message, node);
+        check_reason(message);
         self.log = Some(Vec::new());
         self.give(node, Event::Received { link, frame });
         // A node that offloads spreads its work over several events.
@@ -150,5 +154,15 @@ impl Net {
                 &format!("given a forged or unsealed {}, it {effect}", message.kind()),
             );
         }
+    }
+}
+
+/// A peer chooses the reason for a refusal, and a light node may show it to its user.
+fn check_reason(message: &Message) {
+    if let Content::Packet(Packet::Reaction { reaction, .. }) = &message.content
+        && let SubmitStatus::Refused(reason) = reaction
+        && let Some(reason) = reason.read()
+    {
+        assert_printable(&reason.to_string());
     }
 }

@@ -61,6 +61,8 @@ pub fn shrink(bytes: &[u8]) -> Option<Vec<u8>> {
 pub fn mutate(bytes: &[u8], seed: u32, is_alone: bool) -> Vec<u8> {
     let mut input = Input::decode(bytes);
     input.mutate(&mut Rng::new(Hash::of("bitcraps-sim 2027 mutation", &seed).0));
+    // So that a new situation does not change the meaning of this input.
+    input.situation %= SITUATIONS.len() as u8;
     input.is_alone |= is_alone;
     input.encode()
 }

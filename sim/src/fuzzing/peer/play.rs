@@ -21,6 +21,9 @@ use crate::workload::owners::empty_change;
 /// The owner of the first table, and the host of its game.
 pub(super) const HOST: usize = 0;
 
+/// A table that is never opened.
+pub(super) const ABSENT_TABLE: TableId = TableId(99);
+
 macro_rules! plays {
     ($($play:ident),*) => {
         /// An action of a user. Inputs refer to positions in this list.
@@ -96,7 +99,7 @@ impl Net {
             Play::AskAccount => Query::Entry(StateKey::Account(self.plan.peer(other))),
             Play::AskTable => Query::Entry(StateKey::Table(TABLE)),
             Play::AskEnd => Query::Entry(StateKey::End(Epoch(0))),
-            Play::AskAbsent => Query::Entry(StateKey::Table(TableId(99))),
+            Play::AskAbsent => Query::Entry(StateKey::Table(ABSENT_TABLE)),
             Play::AskReceipt => {
                 let round = Round(self.round(TABLE).0.saturating_sub(1));
                 Query::Receipt { table: TABLE, round, player: (other == HOST).then_some(own) }

@@ -4,10 +4,11 @@
 use bitcraps_protocol::beacon::generation::{Participant, Step};
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
-use bitcraps_protocol::chain::{Change, Operation};
+use bitcraps_protocol::chain::{Change, Operation, PartId, StateKey};
 use bitcraps_protocol::consensus::Certificate;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event, Record};
+use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::JournalState;
@@ -15,14 +16,14 @@ use bitcraps_protocol::node::tap::{Content, Message};
 use bitcraps_protocol::simulation::{Outgoing, Packet, Signatures, To};
 use bitcraps_protocol::testing::TABLE;
 use bitcraps_protocol::time::BlockTime;
-use bitcraps_protocol::wire::List;
+use bitcraps_protocol::wire::{List, decode, encode};
 use bytes::Bytes;
 
 use super::host::Process;
 use super::kinds::Role::{self, Full, Light, Relay, Validator};
 use super::net::Net;
-use super::play::HOST;
 use super::play::Play::*;
+use super::play::{ABSENT_TABLE, HOST};
 use super::stage::{Moment, Situation, Stage};
 use crate::fuzzing::situations::with_invalid_share;
 use crate::workload::games::link;
@@ -45,7 +46,7 @@ const fn private(situation: Situation) -> Situation {
     Situation { is_private: true, ..situation }
 }
 
-pub(super) const SITUATIONS: [Situation; 17] = [
+pub(super) const SITUATIONS: [Situation; 21] = [
     open("the usual game with a hostile guest", &[Validator, Light, Light], 2, hostile_guest),
     open("the usual game with a hostile full node", &[Validator, Full, Light], 1, hostile_server),
     private(open("a private game", &[Validator, Full, Light, Full], 1, latecomers)),
@@ -72,14 +73,23 @@ pub(super) const SITUATIONS: [Situation; 17] = [
         configure: |plan| plan.config.consensus.gathers_from = 1,
         ..open("gathered votes", FOUR, 3, gathering)
     },
+    private(open("key sync with a hostile member", &[Validator, Relay, Full], 2, key_sync)),
+    private(open("key sync through a hostile relay", &[Validator, Relay, Full], 1, key_sync)),
+    private(open("a game with approvals", &[Validator, Light, Light, Light], 2, approvals)),
+    open("a crowded bucket of the state", &[Validator, Full, Light], 1, crowded_bucket),
 ];
 
+const BUY_IN: Chips = Chips(600);
+
 fn start_night(stage: &mut Stage) {
-    let (buy_in, expires) = (Chips(600), BlockTime(u64::MAX));
-    let terms =
-        InvitationTerms { key: link(0).peer(), buy_in, places: 3, expires, needs_approval: false };
     stage.play(HOST, &[OpenTable]);
-    stage.execute(HOST, GameOperation::StartNight { table: TABLE, buy_in });
+    stage.execute(HOST, GameOperation::StartNight { table: TABLE, buy_in: BUY_IN });
+    invite(stage, false);
+}
+
+fn invite(stage: &mut Stage, needs_approval: bool) {
+    let (key, expires) = (link(0).peer(), BlockTime(u64::MAX));
+    let terms = InvitationTerms { key, buy_in: BUY_IN, places: 3, expires, needs_approval };
     stage.execute(HOST, GameOperation::Invite(terms));
 }
 
@@ -499,4 +509,80 @@ fn gathering(stage: &mut Stage) {
     stage.scene("a failed view", "Nullify Nullification");
     stage.net.stop(2);
     stage.play(HOST, &[Pay; 3]);
+}
+
+/// A member has missed the end of an epoch, so it cannot verify the rotation that followed.
+fn key_sync(stage: &mut Stage) {
+    stage.found(1);
+    stage.play(HOST, &[OpenTable, Rotate]);
+    // The old key expires.
+    stage.wait(120_000);
+    stage.join(1, &[HOST]);
+    stage.scene("a member returns", "Relayed Rotation");
+    stage.join(2, &[1]);
+    stage.until("the new key", |net| {
+        let key = net.hosts[2].node().and_then(|it| it.network_key());
+        key.is_some_and(|it| it.version() > 0)
+    });
+}
+
+/// The next key's members depend on who has approved or paid whom.
+fn approvals(stage: &mut Stage) {
+    stage.found(1);
+    start_night(stage);
+    invite(stage, true);
+    let [friend, guest, waiting] = [1, 2, 3].map(|node| stage.net.plan.addresses[node]);
+    stage.scene("guests wait for approval", "Transaction");
+    for node in [2, 3] {
+        stage.join(node, &[HOST]);
+        stage.play(node, &[Claim]);
+    }
+    stage.execute(HOST, GameOperation::Admit { player: guest.peer });
+    stage.scene("a guest passes its chips on", "Transaction");
+    stage.execute(2, Operation::Transfer { to: friend, amount: BUY_IN });
+    stage.join(1, &[HOST]);
+    stage.execute(HOST, GameOperation::Grant { player: waiting, amount: BUY_IN });
+    stage.play(HOST, &[Rotate]);
+    stage.wait(50);
+    stage.scene("the key has changed", "AskEntry");
+    stage.play(2, &[AskAccount]);
+}
+
+/// So many accounts share the bucket of an absent table that proofs have only a slice of it.
+fn crowded_bucket(stage: &mut Stage) {
+    const ACCOUNTS: usize = 60;
+    /// Replaces the depth in the id of a slice (`protocol/docs/formats.md`).
+    const SLICE: u8 = 0x81;
+    stage.found(2);
+    stage.play(HOST, &[OpenTable]);
+    let bucket = PartId::holding(&StateKey::Table(ABSENT_TABLE));
+    let peers = (0..u32::MAX).map(|number| {
+        let mut key = [1; 32];
+        key[..4].copy_from_slice(&number.to_le_bytes());
+        PeerId(key)
+    });
+    let peers = peers.filter(|it| PartId::holding(&StateKey::Account(*it)) == bucket);
+    for (count, peer) in peers.take(ACCOUNTS).enumerate() {
+        let proof = ProofOfWork::mine(peer, stage.net.plan.genesis.proof_of_work_bits);
+        let payment = Operation::Transfer { to: Address { peer, proof }, amount: Chips(200) };
+        if count % 4 == 3 {
+            stage.execute(HOST, payment);
+        } else {
+            stage.net.submit(HOST, Command::Operate(payment));
+        }
+    }
+    stage.catch_up(1);
+    stage.scene("a guest asks for an absent table", "Entry");
+    stage.join(2, &[1]);
+    stage.play(2, &[AskAbsent]);
+    stage.scene("the neighbour asks for a slice", "AskPart");
+    release(stage, 1, HOST, Packet::AskSnapshot.encode());
+    let offer = stage.samples.get("Snapshot", false).map(|it| &it.message.content);
+    let Some(Content::Packet(Packet::Snapshot(offer))) = offer else {
+        panic!("the host offers no snapshot")
+    };
+    let block = offer.header.hash();
+    let id = [&[SLICE], &encode(&bucket)[1..], &[20]].concat();
+    let part = decode(&id, id.len()).expect("it is the id of a slice");
+    release(stage, 1, HOST, Packet::AskPart { block, part }.encode());
 }

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_protocol::node::tap::Message;
+
 use super::Moments;
-use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, SWITCH, counted};
+use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, SWITCH, VARIANTS, counted};
 use super::flood::Origin;
 use super::forge::{Forger, Signing};
 use super::input::{Input, Step, Verb};
@@ -24,6 +26,11 @@ const SWITCHED_VARIANTS: u8 = 5;
 /// The subjects of waits for four hops, and for about three seconds.
 const SHORT_WAIT: u8 = 72;
 const LONG_WAIT: u8 = 227;
+/// The nested enums of the reason for a refusal, outermost first.
+const ERRORS: [&[&str]; 3] =
+    [&["Rejection"], &["TableError", "ChangeError", "GameRejection"], &["RulesError"]];
+/// The kinds with which a crowd connects: as peers, as light nodes, and to be penalised.
+const CROWD_KINDS: [&str; 3] = ["Ping", "AskPart", "Sealed"];
 
 type Steps = Vec<Step>;
 
@@ -54,8 +61,12 @@ impl Moments {
                 flooded.insert((role, moment.net.plan.offloads, kind, path.clone()))
             };
             let mut cases = orders(start.kind);
+            cases.extend(false_statuses(moment, start.kind));
             cases.extend(changes(moment, held, &|path| moment.new_paths.contains(path)));
             cases.extend(floods(moment, held, |path| is_new(start.kind, path)));
+            if moment.held.message.kind() == "Refused" {
+                cases.extend(reasons(moment, held, &ERRORS));
+            }
             // Every kind is sent unasked at the last moment of a scene, which has the most samples.
             let mut later = starts[position + 1..].iter().map(|(_, it)| (&it.scene, role_at(it)));
             let kinds = if later.any(|it| it == (&moment.scene, role)) { &[] } else { KINDS };
@@ -227,12 +238,47 @@ fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Path) -> bool) -> 
     cases
 }
 
+/// Returns the edits that switch the enum of this type to each variant, with their results.
+fn variants(moment: &Moment, message: &Value, type_name: &str) -> Vec<(Change, Value)> {
+    let field = message.fields().into_iter().find(|it| it.value.type_name == type_name);
+    let switched = |value| {
+        let change = Change { field: field.as_ref()?.index as u16, edit: SWITCH, value };
+        let mut changed = message.clone();
+        change.apply(&mut changed, &moment.samples).map(|_| (change, changed))
+    };
+    (0..VARIANTS).filter_map(switched).collect()
+}
+
+/// The neighbour reports each status of a transaction, stays linked, and never corrects itself.
+fn false_statuses(moment: &Moment, kind: u8) -> Vec<Steps> {
+    let types = ["SubmitStatus", "RejectReason"].into_iter();
+    let lies = types.flat_map(|it| variants(moment, moment.held.value(), it));
+    let (withhold, stay) = (Step::new(Verb::Withhold, kind), Step::new(Verb::Settle, 1));
+    lies.map(|(change, _)| vec![send(change, Signing::Valid), withhold, stay]).collect()
+}
+
+/// A refusal gives each reason, also with each of its numbers at the maximum.
+fn reasons(moment: &Moment, message: &Value, enums: &[&[&str]]) -> Vec<Steps> {
+    let Some((outer, inner)) = enums.split_first() else { return Vec::new() };
+    let mut cases = Vec::new();
+    for (change, changed) in outer.iter().flat_map(|it| variants(moment, message, it)) {
+        let numbers = distinct(&changed, |it| matches!(it.value.kind, Kind::Number(..)));
+        let maxima = numbers.iter().map(|it| {
+            vec![send(Change { field: it.index as u16, edit: MAXIMUM, value: 0 }, Signing::Valid)]
+        });
+        let endings = maxima.chain([vec![Step::default()]]).chain(reasons(moment, &changed, inner));
+        let switch = Step { verb: Verb::Edit, change, ..Step::default() };
+        cases.extend(endings.map(|steps| [vec![switch], steps].concat()));
+    }
+    cases
+}
+
 /// The message is repeated in each way, and with each field counted up.
 fn floods(moment: &Moment, message: &Value, mut is_new: impl FnMut(&Path) -> bool) -> Vec<Steps> {
     let (best, is_small) = (best_signing(moment, message), message.count() <= SMALL_FIELDS);
     let flood = |origin: Origin, index: usize| {
         let change = Change { field: index as u16, ..Change::default() };
-        let signing = if origin == Origin::NewIdentities { Signing::AsAuthor } else { best };
+        let signing = if origin.has_strangers() { Signing::AsAuthor } else { best };
         Step { change, signing, ..Step::new(Verb::Flood, origin as u8) }
     };
     let is_serial = |it: &Field<'_>| ["View", "Height", "Nonce"].contains(&it.value.type_name);
@@ -255,6 +301,9 @@ fn floods(moment: &Moment, message: &Value, mut is_new: impl FnMut(&Path) -> boo
     if is_new(&Path::new()) {
         let origins = [Origin::Deaf, Origin::NewLinks, Origin::NewIdentities];
         cases.extend(origins.map(|origin| vec![flood(origin, message.count() - 1)]));
+        if message.decode().is_some_and(|it: Message| CROWD_KINDS.contains(&it.kind())) {
+            cases.push(vec![flood(Origin::Crowd, message.count() - 1)]);
+        }
     }
     cases
 }

@@ -148,6 +148,12 @@ fn the_sweep_finds_injected_flaws_and_a_failure_shrinks_to_its_steps() {
     for (flaws, situation, kind, rule) in [
         (Flaws::default().and(Flaw::GatheredUnchecked), 16, "Gathered", "at validator"),
         (Flaws::default().and_later(LaterFlaw::RefusalBelieved), 1, "Taken", "client at light"),
+        (
+            Flaws::default().and_later(LaterFlaw::AcceptanceBelieved),
+            1,
+            "Refused",
+            "liveness at light",
+        ),
     ] {
         let mut flawed = Moments::prepare(&[SITUATIONS[situation]], flaws).unwrap();
         flawed.0[0].retain(|it| it.held.message.kind() == kind);

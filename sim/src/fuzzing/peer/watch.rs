@@ -11,10 +11,11 @@ use bitcraps_protocol::chain::{State, TableId};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::craps::{Dice, Player, Round};
 use bitcraps_protocol::event::{Action, Command, CommandId, Label, Notice, Record, Suspicion};
+use bitcraps_protocol::fuzzing::assert_printable;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::light::{Proven, Query};
-use bitcraps_protocol::node::{LightEvent, LightOutput};
+use bitcraps_protocol::node::{LightEvent, LightOutput, MemberChanges};
 use bitcraps_protocol::simulation::Observation;
 use bitcraps_protocol::testing::START_MS;
 use bitcraps_protocol::time::Time;
@@ -359,7 +360,12 @@ impl Net {
             {
                 return;
             }
-            Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => {
+            Notice::Misbehaved { peer, link, fault, response } => {
+                assert_printable(&format!("{link} {fault} {response}"));
+                (!peer.is_some_and(is_honest), Check::Blame)
+            }
+            Notice::Suspicious { peer, suspicion, severity, response } => {
+                assert_printable(&format!("{suspicion} {severity} {response}"));
                 (!peer.is_some_and(is_honest), Check::Blame)
             }
             Notice::Halted { .. } => (self.is_on_abandoned_branch(node), Check::Halted),
@@ -431,6 +437,11 @@ impl Net {
             black_box(full.dice_wait(self.now).map(|it| it.to_string()));
             black_box(Vec::from_iter(full.skipped_leaders().iter().map(ToString::to_string)));
             black_box((full.standing(), full.validator_endpoints(), full.awaits_lost_blocks()));
+            if let Ok(roster) = full.roster() {
+                let mut changes = MemberChanges::default();
+                changes.without.insert(self.plan.peer(self.plan.neighbour));
+                black_box((roster.is_traced(), roster.plan(&changes)));
+            }
         }
     }
 }
