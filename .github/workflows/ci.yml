@@ -124,6 +124,8 @@ jobs:
           rustup toolchain install
           drivers/web/check --release
           drivers/web/check --package bitcraps-sandbox --release
+      - name: Install mdBook, without which the site's manual is plain text
+        run: rustup toolchain install && .ci/book target/manual && echo "$HOME/.cache/bitcraps/target/tools/bin" >>"$GITHUB_PATH"
       - name: Pack the static site
         run: |
           name=bitcraps-$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)-site
