@@ -6,14 +6,17 @@ const ABOUT: &str = "\
 Simulates networks of real BitCraps nodes with faults and hostile validators.
 
 Examples:
-  bitcraps-sim run --strategy equivocate --crashes 1 --rolls 10
+  bitcraps-sim run --strategy equivocate --timeline \"at 4s crash 2 for 1s\" --rolls 10
   bitcraps-sim run --draw --seed 42 --html run.html      # a random network
   bitcraps-sim run --nodes 100 --byzantine 33 --players 200 --light 100
   bitcraps-sim run --timeline \"at 2s partition 0,1 from 2,3; at 5s heal\"
   bitcraps-sim swarm --seeds 1..100 --jobs 2             # search for a failure
   bitcraps-sim replay fail.sim                           # reproduce it
 
-In one version, a seed always gives the same run.";
+In one version, a seed always gives the same run.
+
+`bitcraps manual simulate` opens the manual offline, with a tutorial.
+In the source code, start at sim/README.md.";
 
 const EXIT_CODES: &str = "\
 Exit codes:

@@ -11,6 +11,7 @@ mod events;
 mod exit;
 mod freshness;
 mod host;
+mod manual;
 mod network;
 mod operate;
 mod outcome;
@@ -22,6 +23,7 @@ mod shell;
 mod suspended;
 mod sys;
 
+use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
 use bitcraps_host::log;
@@ -98,9 +100,10 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     if let Command::Config(asked) = cli.command {
         return configuration::run(asked, cli.flags(), output);
     }
-    // These must run with an invalid configuration, which they report.
+    // These must run with an invalid configuration, which they report or explain.
     let flags = cli.flags();
     match cli.command {
+        Command::Manual { topic, text } => return manual::run(&topic, text, output),
         Command::Doctor => return start_runtime()?.block_on(doctor::run(flags, output)),
         Command::Bugreport { out } => {
             return start_runtime()?.block_on(bugreport::run(flags, out, output));
@@ -108,9 +111,16 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         _ => {}
     }
     let LoadedSettings { settings: config, warnings, .. } = load_settings(&cli, flags)?;
-    let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
+    let default_log = match cli.command {
+        Command::Dev(_) | Command::Host(_) => Some(QUIET_LOG.to_owned()),
+        // A guest needs no line for each connection, but a log file keeps them.
+        Command::Join(_) if std::io::stderr().is_terminal() => {
+            Some(format!("{},bitcraps_host::launch=warn", config.log.value))
+        }
+        _ => None,
+    };
     if is_server(&cli.command) {
-        log::init_queued(&config, is_quiet.then_some(QUIET_LOG))?;
+        log::init_queued(&config, default_log.as_deref())?;
     } else {
         log::init(&config, None);
     }
@@ -257,7 +267,10 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
         Command::Backup(command) => backup::run(&config, command, output),
         Command::Audit(command) => audit::run(&data_dir, command, output),
         // Handled in `run`, before the configuration is validated.
-        Command::Config(_) | Command::Doctor | Command::Bugreport { .. } => Ok(()),
+        Command::Config(_)
+        | Command::Doctor
+        | Command::Bugreport { .. }
+        | Command::Manual { .. } => Ok(()),
         Command::Completions { shell } => Ok(shell::completions(shell)?),
         Command::Man { out } => shell::manual(out, output),
     }

@@ -1,10 +1,13 @@
 //! Checks the repository's documentation: links and their anchors, the pages that source files
-//! cite, the code and tests that the specification cites, and its list of hash contexts.
+//! cite, the code and tests that the specification cites, and its list of hash contexts. Also
+//! checks that `bitcraps manual` leads to every page.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+
+use crate::cli::blocking::{answer, run};
 
 /// The searched directories. Anything else in the root may be a user's own.
 const SOURCES: [&str; 7] = [".ci", ".github", "benches", "drivers", "fuzz", "protocol", "sim"];
@@ -60,13 +63,16 @@ fn links(page: &str) -> Vec<&str> {
     targets
 }
 
-/// The anchors that GitHub gives a page's headings, without the suffixes of repeated ones.
+/// The anchors that GitHub gives a page's headings, without the suffixes of repeated ones, and the
+/// explicit anchors.
 fn anchors(page: &str) -> impl Iterator<Item = String> {
-    prose(page).filter(|line| line.starts_with('#')).map(|heading| {
+    let explicit = page.split("<a id=\"").skip(1).filter_map(|rest| rest.split('"').next());
+    let headings = prose(page).filter(|line| line.starts_with('#')).map(|heading| {
         let mut anchor = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
         anchor.retain(|c| c.is_alphanumeric() || "-_".contains(c));
         anchor
-    })
+    });
+    headings.chain(explicit.map(str::to_owned))
 }
 
 /// The file that a link in `page` leads to, if it exists and has the link's anchor.
@@ -124,10 +130,63 @@ fn index_lists_every_page() {
     let listed: BTreeSet<_> =
         links(&FILES[&index]).into_iter().filter_map(|link| resolve(&index, link)).collect();
     for (page, _) in files("md") {
-        if page.starts_with(ROOT.join("drivers/docs")) && *page != index {
+        let is_index = *page == index || page.ends_with("SUMMARY.md");
+        if page.starts_with(ROOT.join("drivers/docs")) && !is_index {
             assert!(listed.contains(page), "the index lacks {}", page.display());
         }
     }
+}
+
+#[test]
+fn program_prints_every_page_under_its_listed_topic() {
+    let home = tempfile::tempdir().unwrap();
+    let contents = answer(home.path(), &["manual"]);
+    let topics: Vec<_> =
+        contents.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+    let summary = ROOT.join("drivers/docs/book/SUMMARY.md");
+    let pages = links(&FILES[&summary]);
+    assert_eq!(topics.len(), pages.len(), "{contents}");
+    for (topic, page) in topics.into_iter().zip(pages) {
+        let printed = answer(home.path(), &["manual", topic]);
+        let text = &FILES[&resolve(&summary, page).unwrap()];
+        assert_eq!(printed.lines().next(), text.lines().next(), "{topic}");
+    }
+}
+
+#[test]
+fn program_finds_parts_links_and_phrases_despite_invalid_settings() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("bitcraps.toml"), "listen = [").unwrap();
+    let manual = |topic| answer(home.path(), &["manual", topic]);
+    for part in ["Play", "Host", "Operate", "Simulate", "Fuzz", "Embed"] {
+        assert_eq!(manual(part).lines().next(), Some(part));
+    }
+    let install = include_str!("../../../docs/play/install.md").trim_end();
+    assert_eq!(manual("../docs/play/install.md#platforms"), install);
+    let found = manual("smart app control");
+    assert!(found.contains("\n  install ") && !found.contains("\n  craps "), "{found}");
+    assert_eq!(run(home.path(), &["manual", "xyzzy"]).status.code(), Some(2));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn program_on_a_terminal_opens_the_installed_book() {
+    let prefix = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let bin = prefix.path().join("bin");
+    let page = prefix.path().join("share/doc/bitcraps/manual/protocol/docs/tour.html");
+    for directory in [&bin, page.parent().unwrap()] {
+        fs::create_dir_all(directory).unwrap();
+    }
+    fs::hard_link(crate::cli::BITCRAPS, bin.join("bitcraps")).unwrap();
+    // The browser is a shell, which runs the page.
+    std::os::unix::fs::symlink("/bin/bash", bin.join("xdg-open")).unwrap();
+    fs::write(&page, ": >opened").unwrap();
+    let terminal = fs::File::options().read(true).write(true).open("/dev/ptmx").unwrap();
+    let mut command = std::process::Command::new(bin.join("bitcraps"));
+    command.args(["manual", "tour"]).env_clear().env("PATH", &bin).current_dir(&bin);
+    let mut program = crate::process::Process::spawn(command.stdout(terminal));
+    crate::cluster::block_until("the browser has the page", || bin.join("opened").metadata().ok());
+    assert!(program.child.wait().unwrap().success());
 }
 
 #[test]

@@ -14,10 +14,20 @@ Examples:
   bitcraps sit                          take a seat; with several tables, name one
   bitcraps bet pass 10                  bet 10 chips on the pass line
   bitcraps roll                         roll the dice
+  bitcraps manual                       open the manual; it needs no network
   bitcraps-sim --help                   simulate faults and cheaters; a separate program
 
 Exit codes: 0 success, 1 rejected, failed or negative result, 2 usage or configuration error,
 3 node unreachable, 4 refused for safety, 5 disk full, 6 disk error.";
+
+pub(super) const MANUAL_HELP: &str = "\
+If the program was installed from a wheel or an archive, this opens the illustrated book in a
+browser. Otherwise, and in a pipe, it prints the same pages as text.
+
+Examples:
+  bitcraps manual host                  a part: play, host, operate, simulate, fuzz or embed
+  bitcraps manual game-night | more     a page
+  bitcraps manual recovery phrase       the pages that mention a phrase";
 
 pub(super) const NETWORK_EXAMPLES: &str = "\
 Example with two validators, A and B:
@@ -152,7 +162,11 @@ A strategy lists the bets to keep on the table. Missing bets are placed before e
   wait 3 rolls                  the lines below start after each shooter's third roll
   stop-loss 200, win goal 100   end the session
 Built-in strategies include pass line with odds, iron cross, 3-point molly, hammerlock and
-squeeze play. An unknown name lists them all.";
+squeeze play. An unknown name lists them all.
+
+The player has unlimited chips. Only two figures depend on --bankroll:
+  ruin    the chance of going broke: a session needs more chips than the bankroll
+  goal    the chance of reaching the win goal before going broke, within one session";
 
 pub(super) const RECEIPT_EXAMPLES: &str = "\
 Examples:

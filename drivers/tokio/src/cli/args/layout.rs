@@ -11,7 +11,7 @@ use super::node_flags::NodeFlags;
 
 /// Each group's heading and commands.
 const GROUPS: [(&str, &str); 7] = [
-    ("Start", "host join play dev"),
+    ("Start", "host join play dev manual"),
     ("Play", "sit bet down on off ready roll pass-dice stand break chat odds hand"),
     ("Account", "balance transfer name rebuy transaction cancel history receipt verify"),
     ("Host", "game table invite standings"),

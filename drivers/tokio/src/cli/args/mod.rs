@@ -212,7 +212,7 @@ pub(crate) enum Command {
     #[command(after_help = game::STANDINGS_HELP)]
     Standings(game::Standings),
     /// Manage your game or table: admit, remove and mute players, pay re-buys, pause and end play
-    #[command(subcommand, after_help = game::EXAMPLES)]
+    #[command(subcommand, after_long_help = game::EXAMPLES)]
     Game(game::GameCommand),
     /// Show whether a transaction took effect; exit code 1 if it failed or that is not known yet
     Transaction {
@@ -271,6 +271,15 @@ pub(crate) enum Command {
     /// Verify and read the node's signed audit log
     #[command(subcommand)]
     Audit(Audit),
+    /// Read or search the manual, offline
+    #[command(after_help = help::MANUAL_HELP)]
+    Manual {
+        /// A part of the manual, a page, or a phrase to search for [default: the contents]
+        topic: Vec<String>,
+        /// Print the text instead of opening a browser
+        #[arg(long)]
+        text: bool,
+    },
     /// Print a shell completion script
     #[command(after_help = COMPLETIONS_HELP)]
     Completions {
