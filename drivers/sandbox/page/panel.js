@@ -238,7 +238,7 @@ function further() {
         h('h3', {}, title),
         h('p', {}, what),
         ...(command ?? '').split('\n').map((line) => h('code', { class: 'card' }, line)),
-        h('p', { class: 'quiet' }, page),
+        h('p', {}, h('a', { href: `manual/drivers/docs/${page}.html`, target: '_blank' }, words.further.manual)),
       ),
     ),
     h(

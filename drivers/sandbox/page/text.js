@@ -38,13 +38,9 @@ export const words = {
   },
 
   tour: {
-    label: 'Three things to try',
+    label: 'Four things to try',
     /** Each button's text before and after its step. */
-    steps: [
-      ['Crash one', 'Restart it'],
-      ['Crash two', 'Restart one'],
-      ['Cheat', 'See proof'],
-    ],
+    steps: [['Crash one', 'Restart it'], ['Crash two', 'Restart one'], ['Cheat', 'See proof'], ['Verify roll']],
   },
   shares: {
     states: { secret: 'secret', sent: 'share sent', used: 'used', spare: 'spare', missing: 'no share' },
@@ -165,16 +161,17 @@ export const words = {
       [
         'Host a game night',
         'Friends join from their phones, and each holds their own key. In a checkout of BitCraps, with Rust installed, run:',
-        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500',
-        'See drivers/docs/play/game-night.md.',
+        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500 --tournament',
+        'play/game-night',
       ],
       [
         'Run the simulator',
         'It tries many more faults and hostile strategies than this page, and checks every run against an oracle:',
         'cargo run --release -p bitcraps-sim -- run --draw --seed 42 --html run.html',
-        'See sim/README.md.',
+        'tutorials/find-a-flaw',
       ],
     ],
+    manual: 'Read how in the manual',
     licences: 'Licences of the sandbox’s libraries',
   },
 };
@@ -198,7 +195,7 @@ export function rewordPage() {
   Object.assign(table.status, {
     slow: waiting,
     stuck: waiting,
-    noChips: 'Bots are playing. Join to bet.',
+    noChips: 'You’re watching. Join to bet.',
     broke: 'You’re out of chips. Re-buys are free.',
     rebuyPending: 'You asked for more chips.',
   });

@@ -1,17 +1,19 @@
 // @ts-check
 /**
- * Three optional steps: crash one, crash two, cheat. Each works from any state of the network, with the same controls
- * that the visitor has.
+ * Four optional steps: crash one, crash two, cheat, verify a roll. Each works from any state of the network, with the
+ * same controls that the visitor has.
  *
  * @module
  */
 
-import { h, mark, tell } from '../ui/dom.js';
+import { byId, h, mark, tell } from '../ui/dom.js';
+import { SPEEDS } from './clock.js';
 import { VALIDATORS } from './network.js';
 import { words } from './text.js';
 
 /** The steps before this one take one more validator down each. */
 const CHEAT = 2;
+const VERIFY = 3;
 
 export class Tour {
   #network;
@@ -44,19 +46,28 @@ export class Tour {
 
   /** @param {number} step */
   #isTaken(step) {
+    if (step === VERIFY) return false;
     return step === CHEAT ? this.#network.conviction !== null : this.#network.down.length === step + 1;
   }
 
   /** @param {number} step */
   #take(step) {
     this.#next = Math.max(this.#next, step + 1);
-    if (step !== CHEAT) this.#keepDown(this.#isTaken(step) ? step : step + 1);
+    if (step === VERIFY) this.#verify();
+    else if (step !== CHEAT) this.#keepDown(this.#isTaken(step) ? step : step + 1);
     else if (this.#isTaken(step)) this.#showProof();
     else {
       this.#keepDown(0);
       this.#wantsCheat = true;
       this.#cheatIfWanted();
     }
+  }
+
+  /** Opens the latest roll's proof, for which the validators must respond. */
+  #verify() {
+    this.#network.speed = SPEEDS.normal;
+    this.#keepDown(Math.min(this.#network.down.length, 1));
+    byId('verified').click();
   }
 
   /** Crashes or repairs validators until this many are down. @param {number} count */

@@ -43,6 +43,10 @@ const step = (page, label) => press(page, `#tour button:text-is("${label}")`);
 /** The round of the next roll. @param {Page} page */
 const roundOf = async (page) => Number(await page.locator('#play').getAttribute('data-round'));
 
+/** Whether each part that only a player needs is visible. @param {Page} page */
+const playerParts = (page) =>
+  Promise.all(['#purse', '#timer', '#preview', '#go'].map((id) => page.locator(id).isVisible()));
+
 /** The time for which the page and its worker have waited for a CPU, in milliseconds. Only Linux reports it. */
 async function starvedMs() {
   let total = 0;
@@ -87,6 +91,7 @@ test('untouched, the dice roll; they survive one crash, stop with two, and resum
   t.diagnostic(`first roll: ${await rollsWithin(page, 10_000)}`);
   await shows(page, '#verified', 'Verified');
   await shows(page, '#shares', /Made from the shares/);
+  assert.deepEqual(await playerParts(page), [false, false, false, false]);
   await shoot(page, 'show-start');
 
   await step(page, 'Crash one');
@@ -100,12 +105,30 @@ test('untouched, the dice roll; they survive one crash, stop with two, and resum
   const round = await roundOf(page);
   await sleep(STILL_MS);
   assert.equal(await roundOf(page), round);
+  assert.doesNotMatch(await page.locator('#waits').innerText(), /playing/);
   await shoot(page, 'show-two-down');
 
   t.diagnostic(`after the restart: ${await rollsWithin(page, 3000, '#tour [data-taken]')}`);
   await step(page, 'Cheat');
   await shows(page, '#conviction', 'Validator 4 signed both');
   await shoot(page, 'show-caught');
+});
+
+test('the fourth step verifies a roll even during a pause, and numbers the validators as the panel does', async () => {
+  const page = await arrive(browser, site.link, SIZES.small);
+  await isOffered(page);
+  await press(page, '#break-it');
+  await step(page, 'Crash one');
+  await sees(page, (await roundOf(page)) + 1);
+  await press(page, '#speed-paused');
+  await step(page, 'Verify roll');
+  await shows(page, '#verdict', 'checks out');
+  const lines = await page.locator('#proof-sheet .steps small').allTextContents();
+  const lists = lines.flatMap((line) => /validators \((.+)\)|from validators (.+)/.exec(line)?.slice(1).join('') ?? []);
+  assert.deepEqual(
+    lists.map((list) => list.match(/\d/g)?.sort().join()),
+    ['2,3,4', '2,3,4'],
+  );
 });
 
 test('a phone keeps a cheat’s two votes in view, stops time, and saves a receipt that verifies', async () => {
@@ -156,8 +179,19 @@ test('a phone keeps a cheat’s two votes in view, stops time, and saves a recei
 test('the table does not wait for a seated visitor who crashes a validator, and they can bet again', async () => {
   const page = await site.visit(browser, WIDE);
   await page.locator('#play[data-turn]').waitFor();
+  assert.deepEqual(await playerParts(page), [true, true, true, true]);
   await step(page, 'Crash one');
   // The house would throw only after a minute.
   await sees(page, (await roundOf(page)) + 1);
   await play(page);
+});
+
+test('the ways on from the sandbox host a tournament, and link to files of the site', async () => {
+  const page = await arrive(browser, site.link, WIDE);
+  await isOffered(page);
+  await press(page, '#further');
+  await shows(page, '#further-sheet code', 'bitcraps host friday --buy-in 500 --tournament');
+  const links = await page.locator('#further-sheet a').evaluateAll((all) => all.map((a) => a.getAttribute('href')));
+  const statuses = links.map(async (link) => (await fetch(new URL(link ?? '', site.link))).status);
+  assert.deepEqual(await Promise.all(statuses), [200, 200, 200]);
 });
