@@ -7,25 +7,53 @@
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Night } from './network.js';
 import { PATIENCE } from './people.js';
-import { fits as sandboxFits } from './sandbox.js';
-import { measure } from './screens.js';
+import { Site, fits as sandboxFits } from './sandbox.js';
+import { SIZES, measure } from './screens.js';
 
-/**
- * A browser's tab.
- *
- * @typedef {object} Tab
- * @property {string} name The browser's name in the names of screenshots.
- * @property {(run: (...values: any[]) => unknown, ...values: unknown[]) => Promise<any>} evaluate
- * @property {(x: number, y: number) => Promise<unknown>} click Moves the mouse there first.
- * @property {(text: string) => Promise<unknown>} type
- * @property {() => Promise<unknown>} reload
- * @property {(path: string) => Promise<unknown>} screenshot
- */
+/** @typedef {Omit<import('./tabs.js').Tab, 'open' | 'errors' | 'processes' | 'quit'>} Tab The part that a journey uses. */
+
+/** Declares the tests of a browser. @param {string} browser @param {(size: import('./tabs.js').Size) => Promise<import('./tabs.js').Tab>} start */
+export function testJourneys(browser, start) {
+  /** @type {import('./tabs.js').Tab} */
+  let tab;
+  /** @type {Night} */
+  let night;
+  before(async () => {
+    night = await Night.start();
+    tab = await start(SIZES.laptop);
+  });
+  after(async () => {
+    await tab?.quit();
+    await night?.close();
+  });
+  const hasNoErrors = async () => assert.deepEqual(await tab.errors(), []);
+
+  test(`a player joins, bets, rolls, checks the proof and reloads in ${browser}`, async () => {
+    await tab.open(night.link);
+    await playAlone(tab, night).finally(hasNoErrors);
+  });
+
+  test(`a visitor plays in the sandbox in ${browser}`, async (t) => {
+    const site = await Site.start();
+    t.after(() => site.close());
+    await tab.open(site.link);
+    await playSandbox(tab).finally(hasNoErrors);
+  });
+}
+
+/** Returns the centre of an element, unless it is missing or covered. It runs in the page. @param {string} selector */
+export function uncoveredCentre(selector) {
+  const { x = 0, y = 0, width = 0, height = 0 } = document.querySelector(selector)?.getBoundingClientRect() ?? {};
+  const point = { x: Math.round(x + width / 2), y: Math.round(y + height / 2) };
+  return document.elementFromPoint(point.x, point.y)?.closest(selector) && point;
+}
 
 /** The steps of a journey. @param {Tab} tab */
-function stepsOf(tab) {
+export function stepsOf(tab) {
   /** Polls a function in the page until it returns something. @type {Tab['evaluate']} */
   async function until(run, ...values) {
     for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(100)) {
@@ -50,11 +78,7 @@ function stepsOf(tab) {
 
   /** Waits until an element is uncovered, and clicks it. @param {string} selector */
   async function click(selector) {
-    const { x, y } = await until((selector) => {
-      const { x = 0, y = 0, width = 0, height = 0 } = document.querySelector(selector)?.getBoundingClientRect() ?? {};
-      const point = { x: Math.round(x + width / 2), y: Math.round(y + height / 2) };
-      return document.elementFromPoint(point.x, point.y)?.closest(selector) && point;
-    }, selector);
+    const { x, y } = await until(uncoveredCentre, selector);
     await tab.click(x, y);
   }
 
@@ -74,11 +98,11 @@ function stepsOf(tab) {
     if (process.env.BITCRAPS_SHOTS) await tab.screenshot(join(process.env.BITCRAPS_SHOTS, `${tab.name}-${name}.png`));
   }
 
-  return { shows, click, dice, fits, save };
+  return { until, shows, click, dice, fits, save };
 }
 
-/** Joins, bets, rolls, checks the proof and reloads. @param {Tab} tab It has opened the group link. @param {import('./network.js').Night} night */
-export async function playAlone(tab, night) {
+/** Joins, bets, rolls, checks the proof and reloads. @param {Tab} tab It has opened the group link. @param {Night} night */
+async function playAlone(tab, night) {
   const { shows, click, dice, fits, save } = stepsOf(tab);
   await shows('#join-go', 'Join with 500 chips');
   await click('#join-name');

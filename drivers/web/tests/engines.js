@@ -1,0 +1,325 @@
+// @ts-check
+/**
+ * One tournament with a phone in each of Chromium, Firefox and WebKitGTK, and a TV, for `.ci/long`. Phones are closed and
+ * frozen, and the host restarts. It needs Linux and a display: `xvfb-run -a node --test tests/engines.js`.
+ *
+ * `BITCRAPS_COME_OUTS` sets the length of a round, from 2. `BITCRAPS_SHOTS` names a folder for screenshots.
+ *
+ * Each absence has a come-out to itself, and no come-out is rolled before the test taps a stake, so any dice will do.
+ */
+
+import assert from 'node:assert/strict';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { ROUNDS } from '../page/night/tournament.js';
+import { Night } from './network.js';
+import { stepsOf, uncoveredCentre } from './one-player.js';
+import { PATIENCE } from './people.js';
+import { SIZES } from './screens.js';
+import { BLANK, chromiumTab, firefoxTab, webkitTab } from './tabs.js';
+
+/** @typedef {import('./tabs.js').Tab} Tab */
+/** @typedef {import('../types.js').TableView} Table */
+/** @typedef {{how: 'closed' | 'frozen', hasDice: boolean, needsPoint?: boolean}} Absence */
+
+const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? 2);
+const MAX_DELAY_MS = 15_000;
+const POLL_MS = 400;
+/** The time for which a player waits for the effect of a tap. */
+const TAP_INTERVAL_MS = 2000;
+/** By come-out. The first depends on the dice, because it leaves a bet behind that cannot come down. @type {Absence[]} */
+const ABSENCES = [
+  { how: 'frozen', hasDice: true, needsPoint: true },
+  { how: 'closed', hasDice: true },
+  { how: 'frozen', hasDice: false },
+  { how: 'frozen', hasDice: true },
+  { how: 'closed', hasDice: false },
+];
+/** The number of come-outs before the host's restart. */
+const RESTART_AFTER = 3;
+/** Firefox itself logs the connections that the test breaks. */
+const LOST_LINK = /can’t establish a connection to the server at ws:|connection to ws:\S+ was interrupted/;
+
+/** @type {Night} */
+let night;
+/** @type {Tab} */
+let tv;
+/** @type {Phone[]} */
+const phones = [];
+
+/** A player who taps only their way to bet, and Roll. */
+class Phone {
+  key = '';
+  taps = { stake: 0, roll: 0 };
+  absences = 0;
+  /** The stakes that were due while the phone was gone. */
+  missed = 0;
+  /** Whether the phone has been gone since its latest stake. */
+  wasAbsent = false;
+  #tappedAt = 0;
+  /** @type {number[]} */
+  #frozen = [];
+
+  /** @param {string} name @param {'cautious' | 'bold' | 'contrary'} way @param {Tab} tab */
+  constructor(name, way, tab) {
+    this.name = name;
+    this.way = way;
+    this.tab = tab;
+  }
+
+  async join() {
+    const { shows, click } = stepsOf(this.tab);
+    await this.tab.open(night.link);
+    await shows('#join-go', '^Join');
+    await click('#join-name');
+    await this.tab.type(this.name);
+    await click('#join-go');
+    const seat = `.tv-lobby .seat[title="${this.name}"]:not([data-state="arrived"])`;
+    await stepsOf(tv).shows(seat);
+    this.key = await tv.evaluate((seat) => document.querySelector(seat).dataset.player, seat);
+  }
+
+  /** Taps a button if the page offers it. @param {'stake' | 'roll'} button */
+  async tap(button) {
+    if (performance.now() < this.#tappedAt + TAP_INTERVAL_MS) return;
+    const selector = button === 'stake' ? `#way-${this.way}` : '#go[data-action="roll"]';
+    const point = await this.tab.evaluate(uncoveredCentre, `${selector}:not([aria-disabled="true"])`);
+    if (!point) return;
+    await this.tab.click(point.x, point.y);
+    this.taps[button] += 1;
+    this.#tappedAt = performance.now();
+  }
+
+  /** A frozen page gets no event, and its connection stays open. @param {Absence['how']} how */
+  async leave(how) {
+    this.absences += 1;
+    this.wasAbsent = true;
+    if (how === 'closed') return void (await this.tab.open(BLANK));
+    this.#frozen = await this.tab.processes();
+    for (const id of this.#frozen) signal(id, 'SIGSTOP');
+  }
+
+  thaw() {
+    for (const id of this.#frozen.splice(0)) signal(id, 'SIGCONT');
+  }
+
+  /** @param {Table} table */
+  hasStake({ bets }) {
+    return bets.some(({ player, bet }) => player === this.key && /^(dont_)?pass$/.test(bet));
+  }
+
+  /** @param {Table} table */
+  isSeated({ seats }) {
+    return seats.some(({ player, leaving }) => player === this.key && !leaving);
+  }
+}
+
+/** Browsers end their spare processes at any time. @param {number} id @param {NodeJS.Signals} name */
+function signal(id, name) {
+  try {
+    process.kill(id, name);
+  } catch (error) {
+    if (/** @type {NodeJS.ErrnoException} */ (error).code !== 'ESRCH') throw error;
+  }
+}
+
+/** Returns `null` once the table has closed. @returns {Promise<Table | null>} */
+const readTable = () =>
+  night
+    .command('table', 'show', '1')
+    .catch((error) => (/not_found/.test(error.message) ? null : Promise.reject(error)));
+
+/**
+ * Repeats a step with the current table until it returns `true`, or the table closes. Each roll restarts the timeout.
+ *
+ * @param {string} goal
+ * @param {(table: Table) => boolean | Promise<boolean>} step
+ */
+async function until(goal, step) {
+  for (let [round, end] = [0, 0]; ; await sleep(POLL_MS)) {
+    const table = await readTable();
+    if (!table || (await step(table))) return table;
+    if (table.round !== round) [round, end] = [table.round, performance.now() + PATIENCE];
+    assert.ok(performance.now() < end, `timeout for ${goal}: ${JSON.stringify({ ...table, rules: undefined })}`);
+  }
+}
+
+/** Chooses the phone that will be absent, so that all have their turn. @param {Table} table @param {Absence} absence */
+const absentee = ({ shooter }, { hasDice }) =>
+  phones.filter(({ key }) => (key === shooter) === hasDice).sort((a, b) => a.absences - b.absences)[0];
+
+/** Places the stakes, except that of a player who will leave without the dice. @param {Absence} [absence] */
+async function placeStakes(absence) {
+  const table = await until('the stakes', async (table) => {
+    const spared = absence && !absence.hasDice && absentee(table, absence);
+    const due = phones.filter((phone) => phone !== spared && !phone.hasStake(table));
+    for (const phone of phones) {
+      const isReady = table.seats.some(({ player, ready }) => player === phone.key && ready);
+      if (phone.hasStake(table)) phone.wasAbsent = false;
+      else assert.ok(!isReady || phone.wasAbsent, `${phone.name}’s page did not wait for the stake`);
+    }
+    await Promise.all(due.map((phone) => phone.tap('stake')));
+    return !due.length;
+  });
+  assert.ok(table, 'the table has closed early');
+  return table;
+}
+
+/** Taps Roll on the shooter's phone. @param {Table} table @param {Phone} [absent] */
+const roll = ({ shooter }, absent) => phones.find((phone) => phone !== absent && phone.key === shooter)?.tap('roll');
+
+/** Plays a come-out until its line bets are decided, and returns a report of the absence. @param {Absence} [absence] */
+async function playComeOut(absence) {
+  const staked = await placeStakes(absence);
+  const isDecided = (/** @type {Table} */ { round, point }) => round > staked.round && !point;
+  const isTimeToLeave = (/** @type {Table} */ { point }) => absence && Boolean(point || !absence.needsPoint);
+  const table = await until('the rolls', async (table) => {
+    if (isDecided(table) || isTimeToLeave(table)) return true;
+    await roll(table);
+    return false;
+  });
+  if (!absence) return '';
+  if (table && !isDecided(table)) return playWithout(table, absence, isDecided);
+  assert.ok(absence.needsPoint, 'the dice were thrown before the phone had gone');
+  return 'no absence during a point, because the come-out set none';
+}
+
+/**
+ * The delay is all the time in which the absent player has the dice or is not ready, or nobody can roll. It includes
+ * time that the others would have needed anyway.
+ *
+ * @param {Table} start @param {Absence} absence @param {(table: Table) => boolean} isDecided
+ */
+async function playWithout(start, absence, isDecided) {
+  const phone = absentee(start, absence);
+  assert.ok(phone);
+  let [delayMs, polledAt, wasWaiting] = [0, performance.now(), true];
+  await phone.leave(absence.how);
+  const end = await until(`the rolls without ${phone.name}`, async (table) => {
+    const { shooter, hosting } = table;
+    if (wasWaiting) delayMs += performance.now() - polledAt;
+    polledAt = performance.now();
+    wasWaiting = Boolean(
+      !shooter || shooter === phone.key || hosting?.paused || hosting?.waiting_for.includes(phone.key),
+    );
+    if (isDecided(table)) return !phone.isSeated(table);
+    await roll(table, phone);
+    return false;
+  });
+  assert.ok(end, 'the table has closed early');
+  if (!phone.hasStake(start)) phone.missed += Math.max(...start.bets.map(({ amount }) => amount));
+  const report =
+    `${phone.tab.name} ${absence.how} ${absence.hasDice ? 'with' : 'without'} the dice${start.point ? ', point on' : ''}: ` +
+    `delay ${(delayMs / 1000).toFixed(1)} s, rolls missed: ${end.round - start.round}`;
+  assert.ok(delayMs <= MAX_DELAY_MS, report);
+  await stepsOf(tv).shows(`.seat[title="${phone.name}"][data-state="offline"]`);
+  await stepsOf(tv).save(`absence-${start.round}`);
+  if (absence.how === 'closed') await phone.tab.open(night.link);
+  else phone.thaw();
+  return report;
+}
+
+/** Waits, without a tap, until every phone has a seat and offers the stake. @param {number} played */
+async function gather(played) {
+  for (const tab of tabs()) await stepsOf(tab).shows(`#goal[data-played="${played}"]`);
+  for (const { tab } of phones) await stepsOf(tab).until(uncoveredCentre, '#way-bold');
+  await until('everybody’s seat', (table) => phones.every((phone) => phone.isSeated(table)));
+}
+
+async function restartHost() {
+  await night.stop('SIGKILL');
+  for (const tab of tabs()) await stepsOf(tab).shows('#banner', '.');
+  await night.run(true);
+  for (const tab of tabs()) await stepsOf(tab).shows('#banner', '^$');
+}
+
+/** Returns the text of the closing screen's standings, without the notes below the names. It runs in the page. */
+function readClosing() {
+  const rows = document.querySelectorAll('#closing[data-kind="final"] #closing-standings tbody tr');
+  const textOf = (/** @type {Element} */ cell) => cell.textContent.replace(/ \(you\)|[+,]/g, '').replace('−', '-');
+  return [...rows].map((row) => [...row.querySelectorAll('td, bdi')].map(textOf).join(' ')).sort();
+}
+
+/** Compares every page with `bitcraps standings`, and returns the rows. */
+async function checkClosing() {
+  /** @type {import('../types.js').GameView} */
+  const { tonight } = await night.command('standings');
+  for (const { name, key, missed } of phones)
+    assert.equal(tonight.players.find(({ player }) => player.peer === key)?.missed, missed, `${name}’s missed stakes`);
+  const expected = tonight.players
+    .filter(({ player }) => phones.some(({ key }) => key === player.peer))
+    .map(({ place, player, missed, net, score }) => [place ?? '–', player.called, missed, net, score].join(' '))
+    .sort();
+  assert.equal(expected.length, phones.length);
+  for (const tab of tabs()) {
+    // Names and scores arrive one after the other.
+    for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(POLL_MS))
+      if (isDeepStrictEqual(await tab.evaluate(readClosing), expected)) break;
+    assert.deepEqual({ [tab.name]: await tab.evaluate(readClosing) }, { [tab.name]: expected });
+  }
+  return expected;
+}
+
+const tabs = () => [...phones.map(({ tab }) => tab), tv];
+
+/** @param {string} name */
+async function saveAll(name) {
+  for (const tab of tabs()) await stepsOf(tab).save(name);
+}
+
+before(async () => {
+  assert.ok(ROUNDS * COME_OUTS > ABSENCES.length, 'BITCRAPS_COME_OUTS must be at least 2');
+  // `Night.start` would replace the table's timers.
+  night = new Night(await mkdtemp(join(tmpdir(), 'bitcraps-engines-')), [`--tournament=${COME_OUTS}`]);
+  await night.run();
+  tv = { ...(await chromiumTab(SIZES.laptop)), name: 'tv' };
+  phones.push(new Phone('Cleo', 'cautious', await chromiumTab(SIZES.small)));
+  phones.push(
+    new Phone('Finn', 'bold', await firefoxTab({ width: 412, height: 780 }, { 'ui.prefersReducedMotion': 1 })),
+  );
+  phones.push(new Phone('Wren', 'contrary', await webkitTab({ width: 390, height: 664 })));
+});
+after(async () => {
+  for (const phone of phones) phone.thaw();
+  await saveAll('end').catch(() => {});
+  await Promise.allSettled(tabs().map((tab) => tab?.quit()));
+  await night?.close();
+});
+
+test('three engines and a TV play a tournament through absences and a restart of the host', async (t) => {
+  await tv.open(`${night.link}&tv`);
+  for (const phone of phones) {
+    await phone.join();
+    assert.ok(await phone.tab.evaluate(() => innerWidth <= 412), `${phone.tab.name} is wider than a phone`);
+  }
+  await saveAll('lobby');
+  await stepsOf(tv).shows('#tv-join:has(.qr) #tv-places', '^5 of 8 places left');
+  night.type('start');
+  await stepsOf(tv).shows('body:not(.tv-lobby)');
+
+  for (let played = 0; played < ROUNDS * COME_OUTS; played += 1) {
+    await gather(played);
+    if (played === RESTART_AFTER) await restartHost().then(() => gather(played));
+    if (played > 0 && played % COME_OUTS === 0) {
+      await stepsOf(tv).shows('#tv-interval', `After round ${played / COME_OUTS}`);
+      await saveAll(`round-${played / COME_OUTS}`);
+    }
+    const report = await playComeOut(ABSENCES[played]);
+    if (report) t.diagnostic(report);
+  }
+
+  await until('the close', () => false);
+  t.diagnostic(`on all pages (place, name, missed, net, score): ${(await checkClosing()).join('; ')}`);
+  await stepsOf(tv).shows('#closing[data-rolls]');
+  const rolls = await tv.evaluate(() => document.getElementById('closing')?.dataset.rolls);
+  for (const { tab, way, taps } of phones)
+    t.diagnostic(`taps of ${tab.name} (${way}) in ${rolls} rolls: ${taps.stake} for stakes, ${taps.roll} on Roll`);
+  for (const tab of tabs()) {
+    const errors = (await tab.errors()).filter((error) => !LOST_LINK.test(error));
+    assert.deepEqual({ [tab.name]: errors }, { [tab.name]: [] });
+  }
+});
