@@ -43,7 +43,7 @@ enum Origin {
     /// The program that runs this node's own game.
     Program(StdArc<NightState>),
     /// The host's notices in the chat.
-    Notices(NightResults),
+    Notices(Box<NightResults>),
 }
 
 impl Service {
@@ -80,7 +80,7 @@ impl Service {
         let Some(plan) = &game.plan else { return Ok(Answer::of(&())) };
         let (state, results) = match &origin {
             Origin::Program(state) => (Some(&**state), &state.results),
-            Origin::Notices(results) => (None, results),
+            Origin::Notices(results) => (None, &**results),
         };
         let local_ms = lock(&self.timekeeper).timeline().local_ms(game.started_ms);
         let answer = Answer::of(&PageNight {
@@ -145,7 +145,7 @@ impl Service {
         let results = NightResults::from_chat(&game, &chat.lines);
         results.apply(&mut game);
         game.started_ms = started_ms;
-        Ok((game, Origin::Notices(results)))
+        Ok((game, Origin::Notices(Box::new(results))))
     }
 }
 
