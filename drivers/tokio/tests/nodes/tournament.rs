@@ -41,9 +41,10 @@ fn scored(standings: &Value) -> Vec<Value> {
 async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_crash() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
-    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1");
+    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1 --rolls 1");
     let mut host = start(directory, &arguments);
     let (link, own) = (host.link().await, host.key().await);
+    host.prints("ignores --rolls").await;
     let names = ["gone", "anna", "idle"];
     let [mut gone, anna, mut idle] =
         names.map(|name| Terminal::join(directory, name, &link, &["--light"]));

@@ -67,7 +67,7 @@ pub(crate) struct Host {
     pub(crate) house: HouseOptions,
     /// Play three rounds of N come-outs (8), with a rising stake
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "8", conflicts_with_all = ["rolls", "rebuys"])]
+    #[arg(default_missing_value = "8")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
     pub(crate) tournament: Option<u32>,
     /// End the night with the hand in which this many rolls are reached

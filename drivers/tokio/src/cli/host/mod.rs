@@ -130,8 +130,12 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             }
             let requests = running.night().requests();
             let rematch = Rematch { host: &host, name: &name, rules: night.rules };
-            let options =
-                decide::Settings { rolls: host.rolls, rebuys: host.rebuys, bots: host.bots, tournament: host.tournament };
+            let options = decide::Settings {
+                rolls: host.rolls,
+                rebuys: host.rebuys,
+                bots: host.bots,
+                tournament: host.tournament,
+            };
             let breaks_off = !config.breaks.value;
             let driver =
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)

@@ -168,6 +168,9 @@ impl<'a> Driver<'a> {
                 "warning: the night continues on its earlier terms; for this tournament, add --new-night",
             );
         }
+        if driver.director.tournament().is_some() && options.rolls.or(options.rebuys).is_some() {
+            aside("warning: a tournament has three rounds, and ignores --rolls and --rebuys");
+        }
         Ok(driver)
     }
 
