@@ -41,6 +41,7 @@ export function standingsOf({ kind, rows, others, bank, winners, isScored }) {
       h('caption', { class: 'heard' }, kind === 'stopped' ? words.stopped.standings : words.standings),
       headOf(isScored ? [text.missed, text.net, text.score] : [...heads, text.net]),
       h('tbody', {}, ...players),
+      isAdjusted(rows) && h('tfoot', {}, h('tr', {}, h('td', { id: 'closing-adjusted', colspan: 5 }, words.adjusted))),
       !isScored &&
         h(
           'tfoot',
@@ -130,3 +131,7 @@ const netCell = (net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net 
 /** Counts the rows that a TV leaves out. @param {Row[]} rows */
 const unlisted = ({ length }) =>
   length > MAX_LINES && h('p', { class: 'quiet unlisted' }, say(text.more, { n: length - MAX_LINES }));
+
+/** Whether the net results and missed stakes do not explain the gaps between the scores. @param {Row[]} rows */
+const isAdjusted = (rows) =>
+  new Set(rows.flatMap(({ score, net, missed }) => (score === null ? [] : score - net + (missed ?? 0)))).size > 1;

@@ -102,6 +102,7 @@ export const words = {
   standings: 'Final standings',
   boughtIn: 'Buy-ins',
   putIn: 'Put in',
+  adjusted: 'Scores also count stakes returned to offline players, late starts and the limit on bets.',
   noBets: 'no bets',
   isBank: 'bank',
   season: 'The season: {n} nights',
