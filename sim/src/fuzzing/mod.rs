@@ -2,7 +2,7 @@
 //! how fuzz targets are written and run.
 //!
 //! Except in `craps` and `peer`, the first byte of an input also selects the rules: 0 to 23 select rules 1, 24
-//! to 41 rules 2, 42 to 59 rules 3, and all others the newest.
+//! to 41 rules 2, 42 to 53 rules 3, 54 to 59 rules 4, and all others the newest.
 
 mod craps;
 mod driver;

@@ -126,7 +126,12 @@ impl Node {
             return describe_stranded(self.chain.state()).unwrap_or_default();
         }
         if reason.is_empty() {
-            return self.dice_wait(self.now).map(|wait| wait.to_string()).unwrap_or_default();
+            let invalid = || {
+                let why = self.pending_rejection()?;
+                Some(format!("a pending transaction has become invalid ({why}): cancel it"))
+            };
+            let dice = self.dice_wait(self.now).map(|wait| wait.to_string());
+            return dice.or_else(invalid).unwrap_or_default();
         }
         match self.blocking_invalid_block(self.now) {
             Some((_, invalid)) => format!("{reason}; {invalid}"),

@@ -35,6 +35,16 @@ impl Node {
         self.chain.waiting_of(&own).filter_map(|it| self.signer.withdrawal(it)).collect()
     }
 
+    /// Returns why this node's oldest pending transaction has become invalid, if it has. It may
+    /// become valid again, so it stays pending until it expires, is replaced, or is
+    /// [withdrawn](Self::withdrawals).
+    pub fn pending_rejection(&self) -> Option<Rejection> {
+        let own = self.signer.peer();
+        let oldest = self.chain.waiting_of(&own).next().filter(|_| !self.chain.is_ready(&own))?;
+        let result = self.chain.trial(&self.chain.finalized().0, self.wall_clock(), oldest);
+        result.err().filter(|rejection| !rejection.is_early())
+    }
+
     /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
     /// it before [`Command::Submit`](crate::event::Command::Submit). It expires after `lifetime`
     /// blocks. The nonce is not reserved.
