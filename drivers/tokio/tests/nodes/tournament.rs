@@ -55,7 +55,7 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     gone.process.kill().await.unwrap();
     let is_one_offline =
         |game: &GameView| game.plan.as_ref().is_some_and(|it| it.offline.len() == 1);
-    assert!(game_when(&anna, &own, is_one_offline).await.is_in_lobby());
+    game_when(&anna, &own, |game| is_one_offline(game) && game.is_in_lobby()).await;
     assert!(fails(&host.home, &["game", "goal", "5"]).await.contains("three rounds"));
     host.runs(&["game", "start"]).await;
     anna.catches_up_with(&host).await;
