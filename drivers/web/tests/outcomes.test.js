@@ -2,6 +2,7 @@
 /** What a phone tells its player when the reply to a bet is lost. */
 
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Refused } from '../page/node/core.js';
 import { execute } from '../page/ui/forms.js';
@@ -32,6 +33,8 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
   const bets = async () => (await night.command('table', 'show', '1')).bets.length;
   /** @type {'open' | 'watched' | 'cut'} */
   let line = 'open';
+  const events = new EventEmitter();
+  const cut = once(events, 'cut', { signal: AbortSignal.timeout(180_000) });
   await page.routeWebSocket('**/link', (socket) => {
     if (line === 'cut') return void socket.close();
     const server = socket.connectToServer();
@@ -39,6 +42,7 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
     server.onMessage((frame) => {
       queue = queue.then(async () => {
         if (line === 'watched' && (await bets()) === 2) line = 'cut';
+        if (line === 'cut') events.emit('cut');
         await (line === 'cut' ? socket.close() : socket.send(frame));
       });
     });
@@ -58,7 +62,8 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
   await press(page, '#felt [data-bet="field"]');
   await page.locator('#toast', { hasText: 'Not known yet' }).waitFor();
   await shoot(page, 'not-known-yet');
-  assert.equal(line, 'cut');
+  // On a slow machine, the page's timer can fire before the host has been asked.
+  await cut;
   const { address } = await night.command('status');
   for (let block = 0; block < 100; block++) await night.command('transfer', address, '1');
   line = 'open';
