@@ -409,6 +409,7 @@ impl Consensus {
 
     /// Finalizes as many blocks as possible.
     pub(super) fn try_finalize(&mut self) {
+        self.sync.lacks_notarization = false;
         // If execution lags behind the votes, waiting for the newest block would finalize nothing.
         if let Some(finalization) = self.newest_executed_finalization() {
             self.apply_finalization(finalization);
@@ -423,6 +424,7 @@ impl Consensus {
         // A final block is journaled with its notarization, which its child has to carry (S4).
         let Some(notarization) = self.notarization_of(finalization.view, &finalization.block)
         else {
+            self.sync.lacks_notarization = true;
             return self.ask_all(Request::Notarization { at_least: finalization.view });
         };
         let hash = finalization.block;

@@ -65,6 +65,8 @@ pub(super) struct Sync {
     last_status: Option<(Status, Time)>,
     /// The earliest time of the next request to all neighbours.
     next_ask: Time,
+    /// Whether a finalization lacks its notarization, so that the request is repeated then.
+    pub(super) lacks_notarization: bool,
     /// The neighbour that was last sent this node's vote summary.
     last_vote_summary: Option<LinkId>,
 }
@@ -154,6 +156,7 @@ impl Sync {
             status_turn: 0,
             last_status: None,
             next_ask: now,
+            lacks_notarization: false,
             last_vote_summary: None,
         }
     }
@@ -318,7 +321,7 @@ impl Sync {
         self.is_paused = is_paused;
     }
 
-    pub(super) fn deadline(&self) -> Option<Time> {
+    pub(super) fn deadline(&self, now: Time) -> Option<Time> {
         if self.links.is_empty() {
             return None;
         }
@@ -326,7 +329,9 @@ impl Sync {
         let fetch = self.fetch.iter().map(|fetch| fetch.expires);
         let view_request = self.view_request.iter().map(|view_request| view_request.expires);
         let delayed = self.delayed.values().map(|(at, _)| *at);
-        wanted.chain(fetch).chain(view_request).chain(delayed).chain([self.status_at]).min()
+        let retry = Some(self.next_ask).filter(|at| self.lacks_notarization && *at > now);
+        let timers = wanted.chain(fetch).chain(view_request).chain(delayed);
+        timers.chain(retry).chain([self.status_at]).min()
     }
 }
 
