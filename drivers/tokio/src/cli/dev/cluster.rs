@@ -1,7 +1,9 @@
 //! The nodes of the network and their data directories.
 
 use std::io;
+use std::iter::repeat_with;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
@@ -42,6 +44,9 @@ const LINKS: usize = 128;
 const NEAR: usize = 50;
 /// The file descriptors that a node and its clients need, excluding links.
 const FILES_PER_NODE: u64 = 16;
+/// The nodes' ports. They are below the ephemeral range, where the system could give the port of a
+/// node that is not running to any other socket.
+const PORTS: Range<u16> = 30_000..32_768;
 
 pub(super) struct Cluster {
     directory: PathBuf,
@@ -412,15 +417,28 @@ fn web_address(arguments: &Dev) -> io::Result<Option<String>> {
 
 /// Returns unused loopback addresses; nodes keep theirs across restarts.
 fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
-    let bound = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>();
+    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+    // A random start keeps networks apart whose nodes are not listening at the moment.
+    let start = getrandom::u32().map_err(io::Error::other)? as usize % PORTS.len();
+    let preferred = PORTS.cycle().skip(start).take(PORTS.len()).map(bind).filter(Result::is_ok);
+    let bound: io::Result<Vec<_>> = preferred.chain(repeat_with(|| bind(0))).take(count).collect();
     bound?.iter().map(TcpListener::local_addr).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use bitcraps_tokio::tcp::Limits;
 
     use super::*;
+
+    #[test]
+    fn ports_are_distinct_and_below_the_ephemeral_range() {
+        let ports: BTreeSet<_> = free_addresses(5).unwrap().iter().map(SocketAddr::port).collect();
+        assert_eq!(ports.len(), 5);
+        assert!(ports.iter().all(|port| *port < 32_768), "{ports:?}");
+    }
 
     #[test]
     fn a_hundred_validators_form_a_full_mesh_within_their_limits() {
