@@ -12,7 +12,7 @@
  */
 
 import { readFile } from 'node:fs/promises';
-import { launch } from './tests/browser.js';
+import { launchWith } from './tests/browser.js';
 import { Network } from './tests/network.js';
 import { PHONE, isUp, visit } from './tests/people.js';
 
@@ -36,7 +36,7 @@ async function bet(page) {
   return performance.now() - began;
 }
 
-const [browser, network] = await Promise.all([launch(), Network.start()]);
+const [browser, network] = await launchWith(Network.start());
 const system = await browser.newBrowserCDPSession();
 
 /** The processor time of all pages in seconds, and their memory in bytes without what they share. */

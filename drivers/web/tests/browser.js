@@ -56,6 +56,23 @@ export async function launch(namespace, flags = []) {
   });
 }
 
+/**
+ * Launches a browser while a server starts. If the server fails, closes the browser, which would keep the test running.
+ *
+ * @template T
+ * @param {Promise<T>} starting
+ * @param {string} [namespace]
+ */
+export async function launchWith(starting, namespace) {
+  const launching = launch(namespace);
+  try {
+    return await Promise.all([launching, starting]);
+  } catch (error) {
+    await (await launching).close();
+    throw error;
+  }
+}
+
 /** The ids of the processes in which a browser runs its pages and their workers. @param {import('playwright-core').Browser} browser */
 export async function renderersOf(browser) {
   const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');

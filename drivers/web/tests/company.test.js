@@ -9,7 +9,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { signed } from '../page/text/format.js';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, ask, freePort, joinAs, node, start } from './network.js';
 import { PATIENCE, arrive, atTable, balance, choose, place, wrong } from './people.js';
 import { SIZES, audit } from './screens.js';
@@ -31,7 +31,7 @@ let bert;
 let guest;
 
 before(async () => {
-  [browser, night] = await Promise.all([launch(), Night.start()]);
+  [browser, night] = await launchWith(Night.start());
   await night.command('sit', '1');
   [bert, guest] = await Promise.all([arrive(browser, night.link, SMALL), arrive(browser, night.origin, LAPTOP)]);
   await joinAs(bert, night.link, NAME);

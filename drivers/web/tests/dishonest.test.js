@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { example, start } from './network.js';
 import { WIDE, place, press, roll, visit, wrong } from './people.js';
 import { fromSource } from './source.js';
@@ -18,7 +18,7 @@ let front;
 let link = new URL('http://localhost');
 
 before(async () => {
-  [browser, node] = await Promise.all([launch(), start([example('dishonest')], '#ticket')]);
+  [browser, node] = await launchWith(start([example('dishonest')], '#ticket'));
   link = new URL(node.line);
   if (process.env.BITCRAPS_PAGE !== 'source') return;
   front = await fromSource(Number(link.port));

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { WIDE, arrive, atTable, button, choose, go, hasChips, place, press, visit, wrong } from './people.js';
 import { SIZES, audit } from './screens.js';
@@ -192,7 +192,7 @@ function stepsOf(context, room) {
 }
 
 test('a night of 20 rolls and a rematch, without the terminal', async (context) => {
-  const [browser, night] = await Promise.all([launch(), Night.start([], { window_ms: 0 })]);
+  const [browser, night] = await launchWith(Night.start([], { window_ms: 0 }));
   context.after(() => browser.close().finally(() => night.close()));
   const phone = (/** @type {string} */ link) => arrive(browser, link, SIZES.small);
   const tv = await arrive(browser, `${night.link}&tv`, TV);
@@ -316,7 +316,7 @@ test('a night with a lobby, a second key, a latecomer and a rematch with equal c
   // The first roll cannot be a seven-out, so the last hand always goes on after the goal.
   const flags = ['--lobby', '--rolls', '1', '--rebuys', '0'];
   const terms = /Win the most chips in one shooter’s turn\. ?No extra chips/;
-  const [browser, night] = await Promise.all([launch(), Night.start(flags, { window_ms: 0 })]);
+  const [browser, night] = await launchWith(Night.start(flags, { window_ms: 0 }));
   context.after(() => browser.close().finally(() => night.close()));
   const phone = (link = night.link) => arrive(browser, link, SIZES.small);
   const tv = await arrive(browser, `${night.link}&tv`, TV);
@@ -409,7 +409,7 @@ test('a night with a lobby, a second key, a latecomer and a rematch with equal c
 });
 
 test('the table rests while its only player is away', async (context) => {
-  const [browser, night] = await Promise.all([launch(), Night.start([], { window_ms: 5000, shooter_ms: 5000 })]);
+  const [browser, night] = await launchWith(Night.start([], { window_ms: 5000, shooter_ms: 5000 }));
   context.after(() => browser.close().finally(() => night.close()));
   const page = await visit(browser, night.link, SIZES.small);
   // A place bet is off on the come-out, so it outlasts the house's roll.

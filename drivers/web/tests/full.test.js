@@ -4,13 +4,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, ask, joinAs } from './network.js';
 import { PHONE, WIDE, arrive, button, choose, hasChips } from './people.js';
 import { audit } from './screens.js';
 
 test('a newcomer joins a full game once the host has forgotten an absent member', async (t) => {
-  const [browser, night] = await Promise.all([launch(), Night.start()]);
+  const [browser, night] = await launchWith(Night.start());
   t.after(() => Promise.all([browser.close(), night.close()]));
   for (let member = 1; member < 128; member += 1) {
     const { address } = await ask(join(night.folder, `member-${member}`), ['key', 'card']);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
 import { Profile, temporaryStore } from '../page/node/profile.js';
 import { Routes } from '../page/node/routes.js';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, ask, joinAs, node, start } from './network.js';
 import { arrive, button, choose, closePages, hasChips, tap } from './people.js';
 import { audit } from './screens.js';
@@ -39,7 +39,7 @@ before(async () => {
   const { via, listen } = JSON.parse(gateway.line);
   if (process.env.BITCRAPS_PAGE === 'source') front = await fromSource(Number(listen.split(':')[1]));
   site = `http://${front ? `127.0.0.1:${front.port}` : listen}/`;
-  [browser, night] = await Promise.all([launch(), Night.start(['--via', via])]);
+  [browser, night] = await launchWith(Night.start(['--via', via]));
 });
 afterEach(() => closePages(browser));
 after(async () => {

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { PHONE, WIDE, arrive, atTable, button, choose, closePages, go, hasChips, isUp, tap } from './people.js';
 import { audit } from './screens.js';
@@ -16,7 +16,7 @@ let browser;
 let night;
 
 before(async () => {
-  [browser, night] = await Promise.all([launch(), Night.start()]);
+  [browser, night] = await launchWith(Night.start());
 });
 afterEach(() => closePages(browser));
 after(async () => {

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Network, Night } from './network.js';
 import { PHONE, WIDE, go, hasChips, isUp, place, press, roll, sees, visit, wrong } from './people.js';
 
@@ -13,7 +13,7 @@ let browser;
 let network;
 
 before(async () => {
-  [browser, network] = await Promise.all([launch(), Network.start()]);
+  [browser, network] = await launchWith(Network.start());
 });
 after(async () => {
   await browser?.close();

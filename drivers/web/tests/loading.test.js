@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { atTable, arrive, button, choose, closePages, hasChips, place, tap } from './people.js';
 import { scene } from './scenes.js';
@@ -28,7 +28,7 @@ const host = () =>
   }));
 
 before(async () => {
-  [browser, fixtures] = await Promise.all([launch(), serve()]);
+  [browser, fixtures] = await launchWith(serve());
 });
 afterEach(() => closePages(browser));
 after(async () => {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, ask, joinAs, node, start } from './network.js';
 import { PHONE, WIDE, arrive, atTable, choose, hasChips, place, wrong } from './people.js';
 import { audit } from './screens.js';
@@ -18,7 +18,7 @@ let browser;
 let night;
 
 before(async () => {
-  [browser, night] = await Promise.all([launch(), Night.start()]);
+  [browser, night] = await launchWith(Night.start());
 });
 after(async () => {
   await browser?.close();

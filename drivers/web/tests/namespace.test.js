@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { GUEST, HOUSE, ip, plug, unplug } from './cable.js';
 import { Network, ask, joinAs, node, start } from './network.js';
 import { PHONE, arrive, choose, hasChips, place, tap, visit, wrong } from './people.js';
@@ -24,7 +24,7 @@ let browser;
 
 before(async () => {
   if (skip) return;
-  [network, browser] = await Promise.all([Network.start(HOUSE), launch(GUEST.namespace)]);
+  [browser, network] = await launchWith(Network.start(HOUSE), GUEST.namespace);
 });
 after(async () => {
   await browser?.close();

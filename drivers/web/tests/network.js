@@ -78,7 +78,10 @@ export async function start([program = PROGRAM, ...words], ready) {
     child.once('error', () =>
       reject(new Error(`no ${program}: run "cargo build --workspace --bins --examples", or name bitcraps in BITCRAPS`)),
     );
-    child.once('exit', () => reject(new Error(`"${words.join(' ')}" has stopped: ${said}`)));
+    child.once('exit', () => {
+      clearTimeout(late);
+      reject(new Error(`"${words.join(' ')}" has stopped: ${said}`));
+    });
   });
   return {
     line,
@@ -132,8 +135,8 @@ export class Network {
    */
   static async start(place = { address: '127.0.0.1' }) {
     const network = new Network(await mkdtemp(join(tmpdir(), 'bitcraps-page-')), await freePort(), place);
-    if (process.env.BITCRAPS_PAGE === 'source' && !place.namespace) network.front = await fromSource(network.port);
     await network.run();
+    if (process.env.BITCRAPS_PAGE === 'source' && !place.namespace) network.front = await fromSource(network.port);
     return network;
   }
 

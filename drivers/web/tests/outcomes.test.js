@@ -6,7 +6,7 @@ import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Refused } from '../page/node/core.js';
 import { execute } from '../page/ui/forms.js';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night } from './network.js';
 import { PHONE, atTable, closePages, hasChips, isUp, place, press, visit } from './people.js';
 import { shoot } from './screens.js';
@@ -25,7 +25,7 @@ test('only a refusal without effect is shown as a plain failure', async () => {
 });
 
 test('a bet whose reply is lost for 100 blocks is placed once, and never said to have failed', async (t) => {
-  const [browser, night] = await Promise.all([launch(), Night.start()]);
+  const [browser, night] = await launchWith(Night.start());
   t.after(() => Promise.all([browser.close(), night.close()]));
   const page = await visit(browser, night.link, PHONE);
 

@@ -10,7 +10,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Profile, temporaryStore } from '../page/node/profile.js';
 import { Routes } from '../page/node/routes.js';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { ask, freePort, joinAs, node, start } from './network.js';
 import { PATIENCE, PHONE, arrive, atTable, choose, closePages, hasChips, isUp, place, press, roll } from './people.js';
 import { fromSource, pageFiles } from './source.js';
@@ -133,7 +133,7 @@ before(async () => {
   });
   await new Promise((resolve) => site.listen(0, '127.0.0.1', () => resolve(null)));
   siteUrl = `http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (site.address()).port}${BASE}`;
-  [browser] = await Promise.all([launch(), ...VALIDATORS.map(run)]);
+  [browser] = await launchWith(Promise.all(VALIDATORS.map(run)));
 });
 
 after(async () => {

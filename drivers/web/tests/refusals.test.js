@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { plain } from '../page/table/game.js';
 import { say } from '../page/text/format.js';
 import { words } from '../page/text/table.js';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Network } from './network.js';
 
 test('the node has every code that the page words', async () => {
@@ -32,7 +32,7 @@ test('one chip is singular', () => {
 });
 
 test('a real node reports causes', async (t) => {
-  const [browser, network] = await Promise.all([launch(), Network.start()]);
+  const [browser, network] = await launchWith(Network.start());
   t.after(() => Promise.all([browser.close(), network.close()]));
   const table = await network.openTable('causes');
   const link = await network.link(table);

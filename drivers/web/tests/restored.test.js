@@ -5,13 +5,13 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launch } from './browser.js';
+import { launchWith } from './browser.js';
 import { Night, joinAs, node, start } from './network.js';
 import { arrive, button, closePages, hasChips, place, tap } from './people.js';
 import { audit } from './screens.js';
 
 test('a page explains a restore, and rejoins with its key only after a tap', async (context) => {
-  const [browser, night] = await Promise.all([launch(), Night.start()]);
+  const [browser, night] = await launchWith(Night.start());
   context.after(() => Promise.all([browser.close(), night.close()]));
   const target = ['--target', join(night.folder, 'backups')];
   await night.command('backup', 'create', ...target);
