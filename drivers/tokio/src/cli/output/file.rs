@@ -43,10 +43,27 @@ pub(crate) fn replace(
     if let Ok(target) = path.read_link() {
         let [link, target] = [path, &target].map(|path| plain(&path.to_string_lossy()));
         aside(&format!("warning: the output replaces the link {link}; {target} is unchanged"));
-    } else {
-        preserve(path, is_same_kind)?;
+    } else if let Err(error) = preserve(path, is_same_kind) {
+        set_aside(path).ok_or(error)?;
     }
     Ok(write_whole(path, bytes)?)
+}
+
+/// Renames a file that cannot be copied, such as another user's, to the name that its copy would have.
+fn set_aside(path: &Path) -> Option<()> {
+    let suffixes = std::iter::once(".bak".into()).chain((2..=u16::MAX).map(|n| format!(".bak{n}")));
+    let mut names = suffixes.map(|suffix: String| {
+        let mut name = path.to_owned();
+        name.as_mut_os_string().push(suffix);
+        name
+    });
+    let kept = names.find(|name| name.symlink_metadata().is_err())?;
+    bitcraps_host::files::rename(path, &kept).ok()?;
+    let [name, kept] = [path, &kept].map(|path| plain(&path.to_string_lossy()));
+    aside(&format!(
+        "warning: the output replaces {name}, which cannot be copied; it is now {kept}"
+    ));
+    Some(())
 }
 
 /// Returns whether `path` is a pipe, a socket, a terminal or the like, or a name such as
@@ -103,6 +120,21 @@ mod tests {
         }
         assert_eq!(contents(home.path()), ["a.bak2=", "a.bak3=about", "a.bak=one", "a=out 2"]);
         assert_eq!(at("a.bak").metadata().unwrap().permissions().mode() & 0o077, 0);
+    }
+
+    #[test]
+    fn unreadable_file_is_renamed() {
+        let home = tempfile::tempdir().unwrap();
+        let at = |name| home.path().join(name);
+        let chmod = |name, mode| fs::set_permissions(at(name), fs::Permissions::from_mode(mode));
+        fs::write(at("a"), "one").unwrap();
+        // Directly too, because root can read any file.
+        set_aside(&at("a")).unwrap();
+        fs::write(at("a"), "two").unwrap();
+        chmod("a", 0).unwrap();
+        replace(&at("a"), b"out", is_output).unwrap();
+        chmod("a.bak2", 0o600).unwrap();
+        assert_eq!(contents(home.path()), ["a.bak2=two", "a.bak=one", "a=out"]);
     }
 
     #[test]
