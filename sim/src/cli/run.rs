@@ -16,7 +16,7 @@ use bitcraps_sim::world::FirstRoll;
 use clap::Args;
 use serde::Serialize;
 
-use super::flags::{RunFlags, warn_of_size};
+use super::flags::{RunFlags, warn_of_share, warn_of_size};
 use super::junit::{Junit, Suite};
 use super::print::Printed;
 use super::resources::Resources;
@@ -116,6 +116,7 @@ impl Run {
         }
         let config = options.config(options.seed())?;
         warn_of_size(&config);
+        warn_of_share(&options, &config);
         let [trace, out, save, html] =
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
         files::check(self.flags.file(), &[trace, out, save, html, self.junit.path()])?;
@@ -123,12 +124,11 @@ impl Run {
         let trace = trace.map(|path| files::prepare(path, files::Kind::Trace)).transpose()?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
-        let mut outcome = Runner::new()
+        let outcome = Runner::new()
             .threads(self.threads.count(&config))
             .watch(watch(trace, html))
             .isolated_tests(!is_network_only)
             .run(&config);
-        outcome.report.ineffective_faults.extend(options.share_warning(&config));
         let observed = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.

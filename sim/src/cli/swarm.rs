@@ -16,7 +16,7 @@ use bitcraps_sim::swarm;
 use bitcraps_sim::verdict::Requested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds, shard, warn_of_size};
+use super::flags::{RunFlags, seeds, shard, warn_of_share, warn_of_size};
 use super::junit::Junit;
 use super::progress::Progress;
 use super::results::{Results, failure_name};
@@ -114,8 +114,8 @@ impl Swarm {
         let seeds = swarm.seeds().take_while(|seed| lock(&session).start(*seed));
         let run = |seed| {
             let config = config(seed)?;
-            let mut outcome = config.run();
-            outcome.report.ineffective_faults.extend(options.share_warning(&config));
+            warn_of_share(&options, &config);
+            let outcome = config.run();
             lock(&session).finish(outcome)
         };
         let result = swarm::in_parallel(self.jobs, seeds, run, Ok);

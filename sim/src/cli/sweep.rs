@@ -14,7 +14,7 @@ use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
 use bitcraps_sim::tested::Tested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds, warn_of_size};
+use super::flags::{RunFlags, seeds, warn_of_share, warn_of_size};
 use super::junit::{Junit, Suite};
 use super::progress::Progress;
 use super::{files, print, print_line};
@@ -102,8 +102,8 @@ impl Sweep {
         let run = |(index, seed): (usize, u64)| {
             let options = &varied[index].1;
             let config = options.config(seed)?;
-            let mut outcome = config.run();
-            outcome.report.ineffective_faults.extend(options.share_warning(&config));
+            warn_of_share(options, &config);
+            let outcome = config.run();
             if let Some(failure) = FailedRun::of(&outcome) {
                 let path = self.kept(varied[index].0, seed);
                 failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;

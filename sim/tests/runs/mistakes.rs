@@ -13,13 +13,14 @@ fn a_hostile_share_that_is_nobody_causes_a_warning() {
     let shell = Shell::new();
     let warning = "no validator is hostile, because 20% of 4 is rounded down to 0: use --byzantine \
                    1, or at least 5 validators";
-    for (options, expected) in [("20%", &[warning][..]), ("20% --nodes 5", &[]), ("0%", &[])] {
-        let report = shell.run(&format!("run {SHORT} --json --byzantine {options}")).json();
-        assert_eq!(report["ineffective_faults"], json!(expected), "{options}");
+    for (options, warnings) in [("20%", 1), ("20% --nodes 5", 0), ("0%", 0)] {
+        let ran = shell.run(&format!("run {SHORT} --json --byzantine {options}"));
+        assert_eq!(ran.stderr.matches(warning).count(), warnings, "{options}");
+        assert_eq!(ran.json()["ineffective_faults"], json!([]), "{options}");
     }
     for command in ["swarm --profile lan --nodes 4", "sweep nodes 4,5"] {
-        let ran = shell.run(&format!("{command} --seeds 1..1 {SHORT} --byzantine 20%"));
-        assert_eq!(ran.stdout.matches(warning).count(), 1, "{}{}", ran.stdout, ran.stderr);
+        let ran = shell.run(&format!("{command} --seeds 1..2 {SHORT} --byzantine 20%"));
+        assert_eq!(ran.stderr.matches(warning).count(), 1, "{}{}", ran.stdout, ran.stderr);
     }
 }
 
