@@ -143,7 +143,7 @@ async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
 }
 
 #[tokio::test]
-async fn host_hears_of_a_full_or_expired_link_and_a_waiting_guest_joins_after_its_renewal() {
+async fn host_hears_of_a_full_or_expired_link_and_only_a_guest_at_a_terminal_joins_after_renewal() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     let hosting = format!("host --players 1 --lobby --min 5 --web off --listen {}", free_place());
@@ -168,13 +168,24 @@ async fn host_hears_of_a_full_or_expired_link_and_a_waiting_guest_joins_after_it
     let counts = ["The link is full", "type: start"].map(|text| printed.matches(text).count());
     assert_eq!(counts, [1, 1], "{printed}");
 
-    host.types("invite --players 2").await;
-    ben.prints("your name is ben").await;
+    if has("tmux", "the guest who waits for a place") {
+        let cleo = terminal::Terminal::open(directory).await;
+        let home = directory.join("cleo");
+        let options = "--name cleo --listen 127.0.0.1:0 --lan off";
+        let command = format!("{BITCRAPS} --data-dir {} join {link} {options}", home.display());
+        cleo.press(&[&command, "Enter"]).await;
+        cleo.wait_for("this game is full").await;
+        host.types("invite --players 3").await;
+        cleo.wait_for("your name is cleo").await;
+    }
     host.types("say it's Ben's turn").await;
     host.types("say").await;
     host.prints("you: it's Ben's turn").await;
     host.types("kick mary ann").await;
     host.prints("removed Mary Ann 🎲").await;
-    host.types("invite --expires 10s").await;
+    host.types("invite --players 3 --expires 10s").await;
     host.prints("The link has expired").await;
+    // Ben's output is a pipe, as in a script. The link had a place for ten seconds.
+    let printed = ben.take_output();
+    assert!(!printed.contains("you are in the game"), "{printed}");
 }

@@ -1,5 +1,6 @@
 //! A joining player's first steps: claiming a place with a group ticket, and setting a name.
 
+use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use bitcraps_host::api::{OperationRequest, TransactionState};
@@ -67,8 +68,12 @@ impl Arrival {
             return;
         };
         let report = claim.report(state);
-        let can_renew =
-            matches!(state, ClaimState::Full | ClaimState::Expired) && !report.at_member_limit;
+        // For scripts, `full` and `expired` are final: a script may give the next place to another
+        // player, or restart this one with other options.
+        let can_renew = !self.output.json
+            && io::stdout().is_terminal()
+            && matches!(state, ClaimState::Full | ClaimState::Expired)
+            && !report.at_member_limit;
         if std::mem::replace(&mut self.obstacle, can_renew.then_some(state)) == Some(state) {
             return;
         }
