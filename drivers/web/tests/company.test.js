@@ -188,7 +188,7 @@ test('the proof has names, admits that a lone host could know the dice, and chec
   assert.doesNotMatch(said, /nobody/i);
   const [download] = await Promise.all([bert.waitForEvent('download'), bert.locator('#save-receipt').click()]);
   for (const summary of await bert.locator('#proof-sheet summary').all()) await summary.click();
-  assert.match(await bert.locator('.steps').innerText(), /signed by 1 of 1 validators \(#0\)[^]*from validator #0/);
+  assert.match(await bert.locator('.steps').innerText(), /signed by 1 of 1 validators \(Anna\)[^]*from validator Anna/);
   await bert.locator('#verdict').scrollIntoViewIfNeeded();
   await inspect(bert, 'proof-sheet');
 
