@@ -91,7 +91,11 @@ export function stepsOf(tab) {
   }
 
   /** Fails if the table scrolls or its parts overlap. `measure` needs only `evaluate`. */
-  const fits = async () => assert.deepEqual((await measure(/** @type {any} */ (tab))).faults, []);
+  async function fits() {
+    // The puck crosses borders while it slides to the point.
+    await until(() => !document.getElementById('puck')?.getAnimations().length);
+    assert.deepEqual((await measure(/** @type {any} */ (tab))).faults, []);
+  }
 
   /** @param {string} name */
   async function save(name) {
