@@ -1,14 +1,24 @@
 """Tells schemathesis what the API's description cannot express."""
 
+import re
+
 import schemathesis
 from schemathesis.core.failures import AcceptedNegativeData
+from schemathesis.openapi.checks import RejectedPositiveData
 
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    """Every release reads a list as an object's fields in order, and PHP writes `{}` as `[]`."""
+    """Allows the differences between the schema and what released nodes accept."""
+    if isinstance(failure, RejectedPositiveData):
+        # JSON Schema counts 5.0 as an integer.
+        return not re.search(r'expected a whole number[^"]*, not \d+\.0"', response.text)
     if not isinstance(failure, AcceptedNegativeData):
         return True
+    # Nodes before 0.7.0 ignore these two parameters, whatever their values.
+    if re.search(r"Invalid component: parameters? (`(min_height|fresh)`,? )+in query", failure.message):
+        return False
+    # Every release reads a list as an object's fields in order, and PHP writes `{}` as `[]`.
     violations = [line for line in failure.message.splitlines() if "violates" in line]
     return not violations or not all(line.endswith("(was object, became array)") for line in violations)
 
