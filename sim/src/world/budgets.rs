@@ -24,9 +24,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest time that a frame is held, as in the drivers.
 const MAX_HOLD: Duration = Duration::from_secs(3);
 
-/// The budgets for the script `overload`. Each burst covers the largest message of such a run.
+/// The budgets for the script `overload`. A paced link may use a quarter of a burst and then send one
+/// more message. The rest must cover the largest of such a run: about 48 KiB of blocks or state for
+/// a node that catches up.
 const OVERLOAD_ALLOWANCE: Allowance = Allowance {
-    bytes: Rate { burst: 48 * 1024, per_second: 96 * 1024 },
+    bytes: Rate { burst: 68 * 1024, per_second: 96 * 1024 },
     frames: Rate { burst: 96, per_second: 1_000 },
     digests: Rate { burst: 96, per_second: 600 },
     work: Rate { burst: 10, per_second: 4 },
