@@ -28,7 +28,7 @@ const MAX_HOLD: Duration = Duration::from_secs(3);
 /// more message. The rest must cover the largest of such a run: about 48 KiB of blocks or state for
 /// a node that catches up.
 const OVERLOAD_ALLOWANCE: Allowance = Allowance {
-    bytes: Rate { burst: 68 * 1024, per_second: 96 * 1024 },
+    bytes: Rate { burst: 68 * 1024, per_second: 64 * 1024 },
     frames: Rate { burst: 96, per_second: 1_000 },
     digests: Rate { burst: 96, per_second: 600 },
     work: Rate { burst: 10, per_second: 4 },
