@@ -1,6 +1,7 @@
 //! Writes the files that options name. Content of another kind is [kept](output_file).
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -44,12 +45,15 @@ pub(crate) fn replace(
         let [link, target] = [path, &target].map(|path| plain(&path.to_string_lossy()));
         aside(&format!("warning: the output replaces the link {link}; {target} is unchanged"));
     } else if let Err(error) = preserve(path, is_same_kind) {
-        set_aside(path).ok_or(error)?;
+        // After other errors, such as a full disk, the write would fail too.
+        if error.kind() != ErrorKind::PermissionDenied || set_aside(path).is_none() {
+            return Err(error.into());
+        }
     }
     Ok(write_whole(path, bytes)?)
 }
 
-/// Renames a file that cannot be copied, such as another user's, to the name that its copy would have.
+/// Renames a file that cannot be read, such as another user's, to the name that its copy would have.
 fn set_aside(path: &Path) -> Option<()> {
     let suffixes = std::iter::once(".bak".into()).chain((2..=u16::MAX).map(|n| format!(".bak{n}")));
     let mut names = suffixes.map(|suffix: String| {
@@ -60,9 +64,7 @@ fn set_aside(path: &Path) -> Option<()> {
     let kept = names.find(|name| name.symlink_metadata().is_err())?;
     bitcraps_host::files::rename(path, &kept).ok()?;
     let [name, kept] = [path, &kept].map(|path| plain(&path.to_string_lossy()));
-    aside(&format!(
-        "warning: the output replaces {name}, which cannot be copied; it is now {kept}"
-    ));
+    aside(&format!("warning: the output replaces {name}, which you cannot read; it is now {kept}"));
     Some(())
 }
 
