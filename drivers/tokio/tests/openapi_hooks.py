@@ -15,7 +15,7 @@ def filter_failure(context, failure, case, response):
         return not re.search(r'expected a whole number[^"]*, not \d+\.0"', response.text)
     if not isinstance(failure, AcceptedNegativeData):
         return True
-    # Nodes before 0.7.0 ignore these two parameters, whatever their values.
+    # An invalid value of these two is logged and ignored, because nodes before 0.7.0 accept it.
     if re.search(r"Invalid component: parameters? (`(min_height|fresh)`,? )+in query", failure.message):
         return False
     # Every release reads a list as an object's fields in order, and PHP writes `{}` as `[]`.

@@ -55,7 +55,11 @@ impl Consistency {
         let mut demand = Self::default();
         for (name, value) in parameters(query) {
             if name == "fresh" {
-                demand.fresh |= matches!(&*value.to_lowercase(), "" | "true" | "1" | "yes");
+                match &*value.to_lowercase() {
+                    "" | "true" | "1" | "yes" => demand.fresh = true,
+                    "false" | "0" | "no" => {}
+                    _ => tracing::warn!("a read's fresh is neither true nor false, and is ignored"),
+                }
             } else if let Ok(height) = numeric(&value) {
                 demand.min_height = demand.min_height.max(Some(height));
             } else {
