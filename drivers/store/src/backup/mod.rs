@@ -18,7 +18,7 @@ mod file;
 pub mod fuzzing;
 #[doc(hidden)]
 pub mod location;
-mod name;
+pub(crate) mod name;
 mod prune;
 mod read;
 mod renamed;

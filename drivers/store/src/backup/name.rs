@@ -64,6 +64,6 @@ pub(super) fn is_original(name: &str) -> bool {
 }
 
 /// Parses the height of the newest block from a backup's name or path.
-pub(super) fn newest(name: &str) -> Option<Height> {
+pub(crate) fn newest(name: &str) -> Option<Height> {
     name.strip_suffix(EXTENSION)?.rsplit('-').next()?.parse().ok().map(Height)
 }

@@ -297,6 +297,11 @@ pub fn portable(home: &Path) -> impl Iterator<Item = (String, PathBuf)> {
     layout::archived().map(|(entry, name)| (entry, home.join(name)))
 }
 
+/// Returns the height of the game whose import has begun, if any.
+pub(super) fn importing_height(data_dir: &DataDir) -> Option<Height> {
+    backup::name::newest(&importing(data_dir)?)
+}
+
 /// Returns the name of the backup whose import has begun, if any.
 fn importing(data_dir: &DataDir) -> Option<String> {
     let text = std::fs::read_to_string(data_dir.moved_marker()).ok()?;

@@ -11,6 +11,7 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
 use data_encoding::HEXLOWER;
 
+use super::moving::importing_height;
 use super::{Plan, Restorer, Source, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target};
@@ -168,10 +169,13 @@ impl Copies {
             are_stale = nearest.as_ref().map_or(own, |(rank, _)| own.max(rank.0)) < last.newest;
             if let Some(((height, _), attachment)) = nearest {
                 let blocks = tips(Records::open(target, chain, keypair));
-                if own > Height(0)
-                    && (height > own
-                        || Loss::of(&journal::directory(home), origin, blocks)?.is_fork)
-                {
+                let is_outdated = if own > Height(0) {
+                    height > own || Loss::of(&journal::directory(home), origin, blocks)?.is_fork
+                } else {
+                    // An interrupted import leaves files without the blocks that would date them.
+                    importing_height(restorer.data_dir).is_some_and(|imported| height > imported)
+                };
+                if is_outdated {
                     age = Age::Outdated;
                 }
                 restored = Some(attachment);

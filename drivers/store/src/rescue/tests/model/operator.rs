@@ -250,6 +250,20 @@ fn restore_that_overtakes_an_interrupted_import_can_end_it() {
     assert!(reached.contains("killed restore or import") && reached.contains("game taken back"));
 }
 
+#[test]
+fn later_backup_replaces_the_settings_of_an_interrupted_import() {
+    for changes in 7..12 {
+        let kill = Event::Interrupt(Interruption::Kill(changes));
+        let weeks = vec![
+            (vec![kill], Night::default()),
+            (vec![Event::Move, Event::Switch], Night::default()),
+            (vec![], Night::default()),
+            (vec![Event::Switch], Night { opening: Opening::KeyAndRestore, ..Night::default() }),
+        ];
+        assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
+    }
+}
+
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
 fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
     let sequence = Sequence { is_private: true, weeks };
