@@ -112,6 +112,16 @@ impl Guide<'_> {
         self.shell.step(Purpose::ReplaceIdentity, Command::ImportKey(ExistingKey::Replace))
     }
 
+    /// Returns the error of a command that needs the identity to read backups, and finds none.
+    pub fn missing_identity(&self) -> Message {
+        let cause = format!(
+            "there is no identity in {}, and only the identity that created a backup can decrypt it.",
+            self.home()
+        );
+        Message::from(cause)
+            .and(self.shell.step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep)))
+    }
+
     /// Returns the warning of a `backup create` without a target, if the game has had one.
     pub fn omitted_backup(&self) -> Option<Message> {
         let place = self.omitted_target(None)?;

@@ -289,14 +289,7 @@ fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn 
 
 pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     let loaded = Identity::load(data_dir.directory(), key::passphrase(data_dir)?.as_ref())?;
-    loaded.ok_or_else(|| {
-        let directory = data_dir.directory().display();
-        Usage(format!(
-            "there is no identity in {directory}, and only the identity that created a backup can \
-             decrypt it; restore it from its recovery phrase with: bitcraps key import"
-        ))
-        .into()
-    })
+    loaded.ok_or_else(|| Usage(advice::guide(data_dir).missing_identity().to_string()).into())
 }
 
 /// Whether `error` concerns the backup `name`.

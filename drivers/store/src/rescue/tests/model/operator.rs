@@ -207,6 +207,13 @@ fn moved_game_returns_with_the_nights_of_a_lost_computer() {
 }
 
 #[test]
+fn moved_game_returns_to_a_directory_that_has_lost_its_identity() {
+    let events = vec![Event::Move, Event::Switch, Event::Delete("identity")];
+    let weeks = vec![(events, Night::default())];
+    assert!(Sequence { is_private: false, weeks }.assert_passes().contains("game taken back"));
+}
+
+#[test]
 fn advice_ends_if_only_a_mistaken_game_has_a_usable_backup() {
     // In the header, the genesis and the blocks of the only backup.
     let flips = [20, 108, 2000].map(|offset| (offset, DamageKind::Flip));
@@ -252,7 +259,7 @@ fn restore_that_overtakes_an_interrupted_import_can_end_it() {
 
 #[test]
 fn later_backup_replaces_the_settings_of_an_interrupted_import() {
-    for changes in 7..12 {
+    for (changes, is_private) in (7..12).flat_map(|changes| [(changes, false), (changes, true)]) {
         let kill = Event::Interrupt(Interruption::Kill(changes));
         let weeks = vec![
             (vec![kill], Night::default()),
@@ -260,7 +267,8 @@ fn later_backup_replaces_the_settings_of_an_interrupted_import() {
             (vec![], Night::default()),
             (vec![Event::Switch], Night { opening: Opening::KeyAndRestore, ..Night::default() }),
         ];
-        assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
+        let reached = Sequence { is_private, weeks }.assert_passes();
+        assert!(reached.contains("killed restore or import") && !reached.contains("lost for good"));
     }
 }
 

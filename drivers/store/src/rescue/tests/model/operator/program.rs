@@ -184,7 +184,7 @@ impl Program {
             set_aside: mode == RestoreMode::SetAside,
             dry_run: false,
         };
-        let keypair = identity(guide.data_dir)?;
+        let keypair = identity(guide)?;
         self.interrupt();
         let report = guide.restore(&keypair, request)?;
         self.note("game taken back", request.take_back);
@@ -279,7 +279,7 @@ impl Program {
         replace: bool,
     ) -> Printed {
         let data_dir = guide.data_dir;
-        let keypair = identity(data_dir)?;
+        let keypair = identity(guide)?;
         let named = backup::list(target)?.backups.into_iter().find(|backup| backup.name == name);
         let named = named.expect("the named backup exists");
         let intact = Catalog::open(target, named.origin, self.now)?.verify(&named, &keypair)?;
@@ -300,7 +300,7 @@ impl Program {
     fn export(&mut self, guide: &Guide<'_>, file: &Path) -> Printed {
         guide.check_move()?;
         let genesis = guide.data_dir.genesis()?;
-        let keypair = identity(guide.data_dir)?;
+        let keypair = identity(guide)?;
         guide.check_start(&keypair, Start { hosts: true, accepts_loss: false })?;
         let tip = self.machine.stored_tip().filter(|tip| tip.height > Height(0));
         let tip = tip.ok_or("there is nothing to move")?;
@@ -411,7 +411,7 @@ fn status(guide: &Guide<'_>) -> Printed {
             None,
         ));
     }
-    let keypair = identity(guide.data_dir);
+    let keypair = identity(guide);
     let key = match (&keypair, Identity::outside(guide.data_dir.directory())?) {
         (Ok(keypair), _) => Key::Open(keypair),
         (Err(_), Some(outside)) => Key::Sealed(outside.address.peer),
@@ -421,8 +421,9 @@ fn status(guide: &Guide<'_>) -> Printed {
     Ok(with_warnings(&notice.warnings, notice.message()))
 }
 
-fn identity(data_dir: &DataDir) -> Result<Keypair, Box<dyn Error>> {
-    Ok(Identity::load(data_dir.directory(), None)?.ok_or("there is no identity")?.keypair)
+fn identity(guide: &Guide<'_>) -> Result<Keypair, Box<dyn Error>> {
+    let loaded = Identity::load(guide.data_dir.directory(), None)?;
+    Ok(loaded.ok_or_else(|| Refusal::Usage(guide.missing_identity()))?.keypair)
 }
 
 /// Starts the local backups, and replaces a link whose secret is lost.
