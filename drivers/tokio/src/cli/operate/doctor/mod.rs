@@ -9,8 +9,6 @@ mod stall;
 mod start;
 mod stopped;
 
-use std::time::Duration;
-
 use bitcraps_host::api::{CheckView, ConditionView, HealthView, StatusView};
 use bitcraps_host::launch::preflight::{Purpose, Role};
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -23,9 +21,6 @@ use crate::cli::host::{advice, backups};
 use crate::cli::output::Output;
 use crate::cli::suspended::Suspended;
 use crate::cli::variables;
-
-/// The time limit of the status, which a node reports even while its disk hangs.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The results of all checks, and the settings they ran with.
 pub(super) struct Diagnosis {
@@ -73,7 +68,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     let suspended = Suspended::find(data_dir.directory());
     let condition = match &suspended {
         Some(found) => Err(ClientError::Broken(found.problem())),
-        None => condition(&client).await,
+        None => client.condition().await,
     };
     let (role, purpose) = match &condition {
         Ok(condition) => (running_role(&condition.status), Purpose::Restart),
@@ -126,12 +121,6 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     }
     let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
     Diagnosis { health, settings, config, condition }
-}
-
-async fn condition(client: &Client) -> Result<ConditionView, ClientError> {
-    let silence = format!("no response within {} s", STATUS_TIMEOUT.as_secs());
-    let response = tokio::time::timeout(STATUS_TIMEOUT, client.condition()).await;
-    response.unwrap_or(Err(ClientError::Broken(silence)))
 }
 
 fn running_role(status: &StatusView) -> Role {
