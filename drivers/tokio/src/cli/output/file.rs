@@ -1,7 +1,6 @@
 //! Writes the files that options name. Content of another kind is [kept](output_file).
 
 use std::fs;
-use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -12,14 +11,10 @@ use bitcraps_tokio::data_dir::write_whole;
 use super::{aside, plain};
 
 /// Keeps a copy of the file at `path` and warns, unless `is_same_kind` accepts its start.
-pub(crate) fn preserve(
-    path: &Path,
-    is_same_kind: impl FnOnce(&[u8]) -> bool,
-) -> std::io::Result<()> {
-    if let Some(warning) = output_file::preserve(path, is_same_kind)? {
+pub(crate) fn preserve(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) {
+    if let Some(warning) = output_file::preserve(path, is_same_kind) {
         aside(&format!("warning: {warning}"));
     }
-    Ok(())
 }
 
 /// Writes a file in place, with the usual permissions.
@@ -28,7 +23,7 @@ pub(crate) fn write(
     bytes: &[u8],
     is_same_kind: impl FnOnce(&[u8]) -> bool,
 ) -> anyhow::Result<()> {
-    preserve(path, is_same_kind)?;
+    preserve(path, is_same_kind);
     fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
 }
 
@@ -44,28 +39,10 @@ pub(crate) fn replace(
     if let Ok(target) = path.read_link() {
         let [link, target] = [path, &target].map(|path| plain(&path.to_string_lossy()));
         aside(&format!("warning: the output replaces the link {link}; {target} is unchanged"));
-    } else if let Err(error) = preserve(path, is_same_kind) {
-        // After other errors, such as a full disk, the write would fail too.
-        if error.kind() != ErrorKind::PermissionDenied || set_aside(path).is_none() {
-            return Err(error.into());
-        }
+    } else if let Some(warning) = output_file::preserve_or_rename(path, is_same_kind) {
+        aside(&format!("warning: {warning}"));
     }
     Ok(write_whole(path, bytes)?)
-}
-
-/// Renames a file that cannot be read, such as another user's, to the name that its copy would have.
-fn set_aside(path: &Path) -> Option<()> {
-    let suffixes = std::iter::once(".bak".into()).chain((2..=u16::MAX).map(|n| format!(".bak{n}")));
-    let mut names = suffixes.map(|suffix: String| {
-        let mut name = path.to_owned();
-        name.as_mut_os_string().push(suffix);
-        name
-    });
-    let kept = names.find(|name| name.symlink_metadata().is_err())?;
-    bitcraps_host::files::rename(path, &kept).ok()?;
-    let [name, kept] = [path, &kept].map(|path| plain(&path.to_string_lossy()));
-    aside(&format!("warning: the output replaces {name}, which you cannot read; it is now {kept}"));
-    Some(())
 }
 
 /// Returns whether `path` is a pipe, a socket, a terminal or the like, or a name such as
@@ -125,21 +102,6 @@ mod tests {
     }
 
     #[test]
-    fn unreadable_file_is_renamed() {
-        let home = tempfile::tempdir().unwrap();
-        let at = |name| home.path().join(name);
-        let chmod = |name, mode| fs::set_permissions(at(name), fs::Permissions::from_mode(mode));
-        fs::write(at("a"), "one").unwrap();
-        // Directly too, because root can read any file.
-        set_aside(&at("a")).unwrap();
-        fs::write(at("a"), "two").unwrap();
-        chmod("a", 0).unwrap();
-        replace(&at("a"), b"out", is_output).unwrap();
-        chmod("a.bak2", 0o600).unwrap();
-        assert_eq!(contents(home.path()), ["a.bak2=two", "a.bak=one", "a=out"]);
-    }
-
-    #[test]
     fn content_behind_links_survives() {
         let home = tempfile::tempdir().unwrap();
         let at = |name| home.path().join(name);
@@ -172,7 +134,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let longest = home.path().join("a".repeat(255));
         fs::write(&longest, "notes").unwrap();
-        let warning = output_file::preserve(&longest, is_output).unwrap().unwrap();
+        let warning = output_file::preserve(&longest, is_output).unwrap();
         let (_, copy) = warning.split_once("a copy is in ").unwrap();
         assert_eq!(fs::read_to_string(copy).unwrap(), "notes");
         fs::remove_file(copy).unwrap();
