@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -39,4 +40,28 @@ test('the book is searchable from disk and on the site, and keeps to its policy'
     assert.deepEqual(problems, []);
     await assert.rejects(page.addScriptTag({ content: 'document.title = "ran"' }), /Content Security Policy/);
   }
+});
+
+test('the diagrams keep their text inside the frame in a wide font', async (t) => {
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  const folder = new URL('../../../protocol/docs/diagrams/', import.meta.url);
+  const names = readdirSync(folder).filter((name) => name.endsWith('.svg'));
+  assert.ok(names.length);
+  const clipped = [];
+  for (const name of names) {
+    await page.goto(new URL(name, folder).href);
+    clipped.push(
+      ...(await page.$eval('svg', (svg) =>
+        [...svg.querySelectorAll('text')].flatMap((text) => {
+          // Linux falls back to this font if it has no substitute for Arial.
+          text.style.fontFamily = '"DejaVu Sans", sans-serif';
+          const { x, width } = text.getBBox();
+          return x < 4 || x + width > svg.viewBox.baseVal.width - 4 ? [text.textContent] : [];
+        }),
+      )),
+    );
+  }
+  assert.deepEqual(clipped, []);
 });
