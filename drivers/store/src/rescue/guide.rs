@@ -89,6 +89,7 @@ impl Guide<'_> {
         };
         is_game(data_dir)
             || Move::of(data_dir).is_some()
+            || set_aside::is_interrupted(data_dir)
             || remembered(data_dir).is_some()
             || markers::is_privacy_unknown(data_dir)
             || !data_dir.has_genesis() && journal::is_unused(&directory).unwrap_or_default()

@@ -272,6 +272,18 @@ fn later_backup_replaces_the_settings_of_an_interrupted_import() {
     }
 }
 
+#[test]
+fn advice_leads_on_from_each_step_of_a_killed_set_aside() {
+    let night = Night { opening: Opening::Habit, hosts: true, ..Night::default() };
+    let is_killed = |changes: &usize| {
+        let events = vec![Event::Interrupt(Interruption::Kill(*changes)), Event::Delete("")];
+        let reached = Sequence { is_private: false, weeks: vec![(events, night)] }.assert_passes();
+        assert!(!reached.contains("lost for good"));
+        reached.contains("killed restore or import")
+    };
+    assert!((0..40).take_while(is_killed).count() > 5);
+}
+
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
 fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
     let sequence = Sequence { is_private: true, weeks };
