@@ -62,6 +62,8 @@ struct Plan<'a> {
     effect: Effect,
     /// The number of validators at the last restored block, if the key is one of them.
     validators: Option<usize>,
+    /// Whether the key hosts a game at that block.
+    hosts: bool,
     directory: PathBuf,
     source: Source<'a>,
 }
@@ -170,7 +172,8 @@ impl<'a> Plan<'a> {
             place,
             is_sole: validators == Some(1),
         };
-        Ok(Some(Self { effect, validators, directory, source }))
+        let hosts = node.state().game(&origin.peer).is_some();
+        Ok(Some(Self { effect, validators, hosts, directory, source }))
     }
 
     /// Writes the new journal, or with `dry_run` only checks that it can.

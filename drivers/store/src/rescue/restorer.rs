@@ -140,6 +140,10 @@ impl<'a> Restorer<'a> {
             restored.files.push(name.into());
         }
         if !dry_run {
+            // Before the journal: after a crash, its blocks alone would pass for another node's.
+            if basis.is_some() && plan.as_ref().is_some_and(|plan| plan.hosts) {
+                self.create_game_backups()?;
+            }
             plan.iter().try_for_each(|plan| plan.run(false))?;
             if unresolved.is_none() {
                 self.accept_loss(genesis, origin)?;
@@ -241,8 +245,7 @@ impl<'a> Restorer<'a> {
     pub fn mark_game(&self, genesis: &Genesis, origin: Origin) -> Result<(), BackupError> {
         let node = self.node_without_votes(genesis, origin)?;
         if node.is_some_and(|node| node.state().game(&origin.peer).is_some()) {
-            let path = self.data_dir.game_backups();
-            files::create_subdirectory(&path).map_err(BackupError::at(&path, "create"))?;
+            self.create_game_backups()?;
         }
         // Up to 0.5.0, the backups of other public nodes had no attachment.
         if !is_game(self.data_dir) && markers::is_privacy_unknown(self.data_dir) {
@@ -251,6 +254,11 @@ impl<'a> Restorer<'a> {
             self.mark_privacy_unknown(false)?;
         }
         Ok(())
+    }
+
+    fn create_game_backups(&self) -> Result<(), BackupError> {
+        let path = self.data_dir.game_backups();
+        files::create_subdirectory(&path).map_err(BackupError::at(&path, "create"))
     }
 
     /// Starts a trial node if the journal has blocks, but replaces a lost one and the key has not

@@ -199,16 +199,30 @@ fn search_neither_guesses_among_games_nor_copies_a_running_one_nor_lasts() {
 fn set_aside_loses_nothing_wherever_it_is_killed() {
     let root = scratch();
     let real = hosted(root.path(), "old", 1, 1);
+    kill_set_aside(root.path(), &real, real.data_dir.directory(), 2);
+}
+
+#[test]
+fn killed_set_aside_finds_the_key_that_it_has_moved() {
+    let root = scratch();
+    let (real, usb) = (hosted(root.path(), "old", 1, 1), root.path().join("usb"));
+    back_up(&real, &usb, 1);
+    kill_set_aside(root.path(), &real, &usb, 1);
+}
+
+/// Restores `real` from `source` over a mistaken game of `key`, with a kill at each step in turn.
+fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8) {
     let request = Request { set_aside: true, ..Request::default() };
     for kill in 0.. {
-        let home = hosted(root.path(), &format!("new-{kill}"), 2, 0).data_dir;
+        let home = hosted(root, &format!("new-{kill}"), key, 0).data_dir;
         let mistaken = tree(home.directory());
         home.write("bitcraps.toml", b"").unwrap();
         CHANGES.set(Some(kill));
-        let first = restore(&home, real.data_dir.directory(), request);
+        let first = restore(&home, source, request);
         CHANGES.set(Some(usize::MAX));
         FREE.set(usize::MAX);
-        restore(&home, real.data_dir.directory(), request).unwrap();
+        assert!(guide(&home, NOW).may_have_game(), "`status` has no advice after kill {kill}");
+        restore(&home, source, request).unwrap();
         assert!(tree(&home.directory().join("set-aside-1")) == mistaken, "kill {kill}");
         assert!(!home.directory().join("set-aside-2").exists());
         assert!(home.directory().join("bitcraps.toml").exists() && is_loss_accepted(&home));
