@@ -53,7 +53,7 @@ test('the diagrams keep their text inside the frame in a wide font', async (t) =
   for (const name of names) {
     await page.goto(new URL(name, folder).href);
     clipped.push(
-      ...(await page.$eval('svg', (svg) =>
+      ...(await page.$eval('svg', (/** @type {SVGSVGElement} */ svg) =>
         [...svg.querySelectorAll('text')].flatMap((text) => {
           // Linux falls back to this font if it has no substitute for Arial.
           text.style.fontFamily = '"DejaVu Sans", sans-serif';
