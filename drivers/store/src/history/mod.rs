@@ -18,6 +18,7 @@ mod indexing;
 mod last;
 mod nights;
 mod outage;
+mod overlay;
 mod pages;
 mod past;
 mod play;
@@ -127,9 +128,10 @@ impl Drop for Indexer {
 }
 
 /// Returns the height that the index of a stopped node has reached, or 0 if it cannot be read.
+/// It changes nothing.
 pub(crate) fn indexed_height(data_dir: &Path, network: NetworkId) -> Height {
     let store = Store::new(data_dir, network);
-    let is_open = data_dir.join(store::FILE).exists() && store.try_open().is_ok();
+    let is_open = store.inspect().is_ok();
     let facts = if is_open { store.facts().ok().flatten() } else { None };
     store.close();
     Height(facts.map_or(0, |facts| facts.height))

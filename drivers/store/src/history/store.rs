@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::NetworkId;
 use bitcraps_protocol::wire::{decode, encode};
 use redb::{
     Database, Durability, ReadTransaction, ReadableDatabase as _, ReadableTable as _,
-    TableDefinition,
+    StorageBackend, TableDefinition,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,7 @@ use super::HistoryError;
 use super::backend::Backend;
 use super::books::BatchWriter;
 use super::buffer::RowCache;
+use super::overlay::Overlay;
 
 pub(super) const FILE: &str = "history.redb";
 /// A replaced file. It may hold the only record of pruned blocks.
@@ -161,6 +162,20 @@ impl Store {
         let backend = Backend::new(file)?;
         #[cfg(test)]
         let backend = backend.full_while(self.is_full.clone());
+        self.open_on(backend, bytes)
+    }
+
+    /// Opens the file of a stopped node for reading. Even a repair leaves it unchanged.
+    pub(super) fn inspect(&self) -> Result<(), HistoryError> {
+        // Before the open, which would wait for the writer of a pipe.
+        let metadata = fs::metadata(&self.path)?;
+        if !metadata.is_file() {
+            return Err(HistoryError::Damaged("it is not a file"));
+        }
+        self.open_on(Overlay::new(fs::File::open(&self.path)?)?, metadata.len())
+    }
+
+    fn open_on(&self, backend: impl StorageBackend, bytes: u64) -> Result<(), HistoryError> {
         let database = contained(|| {
             let mut database =
                 Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(backend)?;

@@ -322,6 +322,25 @@ fn history_adds_up_to_the_balances_through_many_rolls_restarts_and_lost_files() 
 }
 
 #[test]
+fn reading_the_indexed_height_changes_neither_a_closed_file_nor_that_of_a_crash() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.adds_up(&fixture.keep().history());
+    let (home, network) = (fixture.directory.path(), fixture.genesis.network());
+    let file = home.join(store::FILE);
+    let closed = fs::read(&file).unwrap();
+    let database = redb::Database::open(&file).unwrap();
+    let crashed = fs::read(&file).unwrap();
+    drop(database);
+    assert!(crashed != closed);
+    for bytes in [closed, crashed] {
+        fs::write(&file, &bytes).unwrap();
+        assert_eq!(indexed_height(home, network), fixture.node.header().height);
+        assert!(fs::read(&file).unwrap() == bytes);
+    }
+}
+
+#[test]
 fn index_of_a_discarded_branch_is_rebuilt() {
     let indexed = |seed: u8, rolls: usize| {
         let mut fixture = HistoryFixture::new();
