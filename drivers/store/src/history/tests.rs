@@ -322,6 +322,7 @@ fn history_adds_up_to_the_balances_through_many_rolls_restarts_and_lost_files() 
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "redb's lock keeps the test from copying an open database")]
 fn reading_the_indexed_height_changes_neither_a_closed_file_nor_that_of_a_crash() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();

@@ -175,7 +175,7 @@ impl Guide<'_> {
             ));
         }
         if existing == ExistingKey::SetAside && set_aside::is_possible(self.data_dir) {
-            let aside = set_aside::run(self.data_dir)?;
+            let aside = set_aside::run(self.data_dir, false)?;
             drop(lock);
             return Ok((import()?, Some(aside)));
         }

@@ -119,7 +119,9 @@ impl Guide<'_> {
             "there is no identity in {}, and only the identity that created a backup can decrypt it.",
             self.home()
         );
+        let repeat = "A --set-aside was interrupted: repeat that command, without --dry-run.";
         Message::from(cause)
+            .and(set_aside::is_interrupted(self.data_dir).then_some(repeat))
             .and(self.shell.step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep)))
     }
 

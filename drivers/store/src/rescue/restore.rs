@@ -314,11 +314,9 @@ impl<'a> Run<'a> {
             return Err(Refusal::Usage(Message::from(obstacle).and(steps)));
         }
         if !dry_run {
-            set_aside::run(data_dir)?;
-            match self.request.source.filter(|_| !has_key) {
-                Some(source) => source.install_identity()?,
-                None => set_aside::copy_identity(aside.directory(), data_dir)?,
-            }
+            let key_source = self.request.source.filter(|_| !has_key);
+            set_aside::run(data_dir, key_source.is_none())?;
+            key_source.into_iter().try_for_each(RestoreSource::install_identity)?;
             restored = self.restorer(data_dir).restore(&genesis, keypair, link, false)?;
         }
         summary.push(format!(

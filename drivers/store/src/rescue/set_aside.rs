@@ -24,6 +24,8 @@ use crate::{Identity, files, mount};
 pub(super) const PREFIX: &str = "set-aside";
 pub(super) const IDENTITY: &str = "identity";
 const UNFINISHED: &str = "set-aside.unfinished";
+/// A marker in that folder: the data directory gets a copy of the identity back.
+const KEEP_KEY: &str = "keep-key";
 /// The files that belong to the directory, but would mislead another key.
 const OF_KEY: [&str; 5] =
     [AUDIT_DIRECTORY, "successors", "backup-target", "backup-verified", super::markers::SKIPPED];
@@ -75,12 +77,17 @@ pub(super) fn is_unjoined(data_dir: &DataDir) -> bool {
 }
 
 /// Sets the key and its game aside, and returns their new place. The caller holds the lock, and has
-/// completed any earlier move.
-pub(super) fn run(data_dir: &DataDir) -> Result<PathBuf, BackupError> {
+/// completed any earlier move. With `keeps_key`, the directory retains a copy of the key.
+pub(super) fn run(data_dir: &DataDir, keeps_key: bool) -> Result<PathBuf, BackupError> {
     assert!(!is_interrupted(data_dir), "the identity of an earlier move would be overwritten");
     let home = data_dir.directory();
     let unfinished = home.join(UNFINISHED);
+    let marker = unfinished.join(KEEP_KEY);
     files::create_subdirectory(&unfinished)
+        .and_then(|()| match keeps_key {
+            true => files::create_whole(&marker, &[]),
+            false => files::ignore_missing(files::remove_file(&marker)),
+        })
         .and_then(|()| move_into(&[home.join(IDENTITY)], &unfinished))
         .map_err(BackupError::at(&unfinished, "create"))?;
     complete(data_dir)
@@ -94,14 +101,19 @@ pub(super) fn is_interrupted(data_dir: &DataDir) -> bool {
 pub(super) fn complete(data_dir: &DataDir) -> Result<PathBuf, BackupError> {
     let home = data_dir.directory();
     let (unfinished, aside) = (home.join(UNFINISHED), next_path(data_dir));
-    let finish = || {
-        // If another program has stored a key meanwhile, the files here are that key's.
-        if !home.join(IDENTITY).exists() {
-            move_into(&moving(data_dir)?, &unfinished)?;
+    let marker = unfinished.join(KEEP_KEY);
+    // If the directory has a key again, the files here are that key's.
+    if !home.join(IDENTITY).exists() {
+        moving(data_dir)
+            .and_then(|paths| move_into(&paths, &unfinished))
+            .map_err(BackupError::at(&aside, "create"))?;
+        if marker.exists() {
+            copy_identity(&unfinished, data_dir)?;
         }
-        files::rename(&unfinished, &aside)
-    };
-    finish().map_err(BackupError::at(&aside, "create"))?;
+    }
+    files::ignore_missing(files::remove_file(&marker))
+        .and_then(|()| files::rename(&unfinished, &aside))
+        .map_err(BackupError::at(&aside, "create"))?;
     Ok(aside)
 }
 

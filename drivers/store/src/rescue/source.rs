@@ -158,10 +158,7 @@ impl RestoreSource {
         let lost = owner_of(&self.data_dir).filter(|_| own.is_none() && !self.is_export);
         let is_wanted = |(_, peer): &&(DataDir, PeerId)| lost.is_none_or(|lost| lost == *peer);
         let games: Vec<_> = self.with_identity().filter(is_wanted).collect();
-        let Some((first, peer)) = games.first() else {
-            let aside = self.set_aside_with_key().filter(|_| set_aside && own.is_none());
-            return aside.map_or(Ok(None), |aside| self.stage_identity(&aside));
-        };
+        let Some((first, peer)) = games.first() else { return Ok(None) };
         if games.iter().any(|(_, other)| other != peer) {
             let mode = if set_aside { RestoreMode::SetAside } else { RestoreMode::Plain };
             let choices = games.iter().map(|(game, _)| {
@@ -174,24 +171,9 @@ impl RestoreSource {
             let cause = Message::from("several games were found; name one.");
             return Err(Refusal::Usage(cause.and(choices.collect::<Message>())));
         }
-        self.stage_identity(first)
-    }
-
-    /// Returns the game that was set aside last, if the source has another game of its key. A
-    /// `--set-aside` that was killed leaves the only identity there.
-    fn set_aside_with_key(&self) -> Option<DataDir> {
-        let aside = set_aside::games(&self.data_dir).last()?;
-        let peer = Identity::outside(aside.directory()).ok()??.address.peer;
-        let unwanted = set_aside::networks(&self.data_dir);
-        let listings = self.folders.iter().filter_map(|it| backup::list(&Directory::new(it)).ok());
-        let mut origins = listings.flat_map(|it| it.backups).map(|backup| backup.origin);
-        origins.any(|it| it.peer == peer && !unwanted.contains(&it.network)).then_some(aside)
-    }
-
-    fn stage_identity(&self, from: &DataDir) -> Result<Option<DataDir>, Refusal> {
         // On a memory stick, the original is readable by everybody, and would be refused.
         let copy = self.workspace("key")?;
-        copy_identity(from.directory(), &copy)?;
+        copy_identity(first.directory(), &copy)?;
         // Without a usable identity, the advice asks for the recovery phrase.
         Ok(Identity::outside(copy.directory()).is_ok().then_some(copy))
     }

@@ -203,7 +203,7 @@ fn set_aside_loses_nothing_wherever_it_is_killed() {
 }
 
 #[test]
-fn killed_set_aside_finds_the_key_that_it_has_moved() {
+fn killed_set_aside_keeps_the_key_that_both_games_have() {
     let root = scratch();
     let (real, usb) = (hosted(root.path(), "old", 1, 1), root.path().join("usb"));
     back_up(&real, &usb, 1);
@@ -215,6 +215,7 @@ fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8) {
     let request = Request { set_aside: true, ..Request::default() };
     for kill in 0.. {
         let home = hosted(root, &format!("new-{kill}"), key, 0).data_dir;
+        let has_same_key = elsewhere::has_key(home.directory(), real.keypair.peer());
         let mistaken = tree(home.directory());
         home.write("bitcraps.toml", b"").unwrap();
         CHANGES.set(Some(kill));
@@ -222,6 +223,13 @@ fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8) {
         CHANGES.set(Some(usize::MAX));
         FREE.set(usize::MAX);
         assert!(guide(&home, NOW).may_have_game(), "`status` has no advice after kill {kill}");
+        if set_aside::is_interrupted(&home) {
+            assert!(guide(&home, NOW).missing_identity().to_string().contains("repeat that"));
+        }
+        // Before any source is read, because a bucket or a friend has no key to offer.
+        guide(&home, NOW).complete_set_aside().unwrap();
+        let own = Identity::outside(home.directory()).unwrap().map(|own| own.address.peer);
+        assert!(own == Some(real.keypair.peer()) || !has_same_key, "no key after kill {kill}");
         restore(&home, source, request).unwrap();
         assert!(tree(&home.directory().join("set-aside-1")) == mistaken, "kill {kill}");
         assert!(!home.directory().join("set-aside-2").exists());
