@@ -8,7 +8,7 @@ import { Refused } from '../page/node/core.js';
 import { execute } from '../page/ui/forms.js';
 import { launchWith } from './browser.js';
 import { Night } from './network.js';
-import { PHONE, atTable, closePages, hasChips, isUp, place, press, visit } from './people.js';
+import { PATIENCE, PHONE, atTable, closePages, hasChips, isUp, place, press, visit } from './people.js';
 import { shoot } from './screens.js';
 
 test('only a refusal without effect is shown as a plain failure', async () => {
@@ -34,7 +34,8 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
   /** @type {'open' | 'watched' | 'cut'} */
   let line = 'open';
   const events = new EventEmitter();
-  const cut = once(events, 'cut', { signal: AbortSignal.timeout(180_000) });
+  const deadline = new AbortController();
+  const cut = once(events, 'cut', { signal: deadline.signal });
   await page.routeWebSocket('**/link', (socket) => {
     if (line === 'cut') return void socket.close();
     const server = socket.connectToServer();
@@ -63,6 +64,7 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
   await page.locator('#toast', { hasText: 'Not known yet' }).waitFor();
   await shoot(page, 'not-known-yet');
   // On a slow machine, the page's timer can fire before the host has been asked.
+  setTimeout(() => deadline.abort('the host never showed the bet'), PATIENCE).unref();
   await cut;
   const { address } = await night.command('status');
   for (let block = 0; block < 100; block++) await night.command('transfer', address, '1');
