@@ -96,7 +96,8 @@ pub(crate) struct Measured {
 struct Pending {
     order: Order,
     due: Time,
-    awaits_response: bool,
+    /// The start of the timeout. A sender that is behind its schedule submits long after `due`.
+    submitted: Time,
 }
 
 impl<'a> Client<'a> {
@@ -220,7 +221,7 @@ impl<'a> Client<'a> {
     /// Queues a transaction for the next tick. Its latency counts from `due`.
     pub(crate) fn submit(&mut self, order: Order, due: Time) {
         self.unsent.push((due, order.submission.id));
-        self.pending.insert(order.submission.id, Pending { order, due, awaits_response: false });
+        self.pending.insert(order.submission.id, Pending { order, due, submitted: self.now() });
     }
 
     /// Sends what is queued, sleeps briefly, and returns the transactions that have ended.
@@ -286,7 +287,7 @@ impl<'a> Client<'a> {
         if now >= self.sweep_at {
             self.sweep_at = now + SWEEP_INTERVAL;
             self.network.check_running()?;
-            let lost = self.pending.extract_if(|_, it| now.since(it.due) > self.timeout);
+            let lost = self.pending.extract_if(|_, it| now.since(it.submitted) > self.timeout);
             let lost = lost.map(|(_, pending)| pending.order.account);
             ended.extend(lost.map(|account| Ended { account, result: Err("lost".into()) }));
         }
@@ -296,7 +297,7 @@ impl<'a> Client<'a> {
     fn send(&mut self, now: Time) {
         let count = self.links.len();
         self.unsent.retain(|(at, id)| {
-            let Some(pending) = self.pending.get_mut(id) else { return false };
+            let Some(pending) = self.pending.get(id) else { return false };
             // The accounts of a closed link use the next one.
             let first = pending.order.account / ACCOUNTS_PER_LINK + self.shift;
             let mut indices = (first..first + count).map(|index| index % count);
@@ -305,7 +306,6 @@ impl<'a> Client<'a> {
             let must_wait = now < *at || link.blocked_by(now).is_some();
             if !must_wait {
                 link.submit(now, &pending.order.submission);
-                pending.awaits_response = true;
             }
             must_wait
         });
@@ -316,10 +316,7 @@ impl<'a> Client<'a> {
         let mut ended = Vec::new();
         for link in &mut self.links {
             for (id, response) in link.take_responses() {
-                let Some(pending) = self.pending.get_mut(&id) else { continue };
-                if std::mem::take(&mut pending.awaits_response) {
-                    link.acknowledge();
-                }
+                let Some(pending) = self.pending.get(&id) else { continue };
                 let result = match response {
                     Response::Accepted => continue,
                     Response::Refused(refusal) if refusal.is_busy => {

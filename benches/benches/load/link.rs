@@ -3,6 +3,7 @@
 //! A link stays within the node's rate limit and buffers a bounded amount. It does not verify
 //! proofs, and it does not reconnect.
 
+use std::collections::HashSet;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -50,7 +51,8 @@ pub(crate) struct Link {
     is_write_blocked: bool,
     /// When the submissions so far would be complete at the sustained rate.
     paced_until: Time,
-    unacknowledged: usize,
+    /// Submissions without a response, including those that the caller no longer waits for.
+    unacknowledged: HashSet<TransactionId>,
     responses: Vec<(TransactionId, Response)>,
 }
 
@@ -96,7 +98,7 @@ impl Link {
             unwritten: BytesMut::new(),
             is_write_blocked: false,
             paced_until: now,
-            unacknowledged: 0,
+            unacknowledged: HashSet::new(),
             responses: Vec::new(),
         };
         let endpoint = Endpoint { transport: 0, bytes: address.to_string().into() };
@@ -121,7 +123,7 @@ impl Link {
     pub(crate) fn blocked_by(&self, now: Time) -> Option<&'static str> {
         if !self.is_ready() {
             Some("link closed")
-        } else if self.is_write_blocked || self.unacknowledged >= MAX_UNACKNOWLEDGED {
+        } else if self.is_write_blocked || self.unacknowledged.len() >= MAX_UNACKNOWLEDGED {
             Some("backpressure")
         } else if self.paced_until > now + BURST {
             Some("link rate limit")
@@ -134,7 +136,7 @@ impl Link {
     pub(crate) fn submit(&mut self, now: Time, submission: &Submission) {
         let interval = Duration::from_micros(1_000_000 / SUBMISSIONS_PER_SECOND);
         self.paced_until = self.paced_until.max(now) + interval;
-        self.unacknowledged += 1;
+        self.unacknowledged.insert(submission.id);
         let message = submission.packet.clone();
         self.handle(now, Input::Unicast { link: LINK, lane: Lane::Transactions, message });
     }
@@ -142,11 +144,6 @@ impl Link {
     /// Removes and returns the responses received so far.
     pub(crate) fn take_responses(&mut self) -> Vec<(TransactionId, Response)> {
         std::mem::take(&mut self.responses)
-    }
-
-    /// Records the first response to a submission. Only the caller can tell it from a later one.
-    pub(crate) const fn acknowledge(&mut self) {
-        self.unacknowledged = self.unacknowledged.saturating_sub(1);
     }
 
     /// Runs the mesh's timers and writes as much of the buffer as the socket takes.
@@ -222,6 +219,7 @@ impl Link {
                 SubmitStatus::Final { height, .. } => Response::Final(height),
                 SubmitStatus::Refused(reason) => Response::Refused(RefusalReason::of(&reason)),
             };
+            self.unacknowledged.remove(&id);
             self.responses.push((id, response));
         } else if matches!((packet, &self.state), (Packet::Light(_), State::Connecting)) {
             self.state = State::Ready;

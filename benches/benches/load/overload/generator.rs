@@ -231,9 +231,7 @@ impl<'a> Generator<'a> {
         for link in &mut self.links {
             for (id, response) in link.take_responses() {
                 note_height(&response);
-                if self.transfers.on_response(now, &id, response) {
-                    link.acknowledge();
-                }
+                self.transfers.on_response(now, &id, response);
             }
         }
         for (id, response) in self.player_link.take_responses() {

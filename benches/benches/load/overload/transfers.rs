@@ -66,8 +66,6 @@ struct Account {
 struct Transfer {
     submission: Submission,
     state: State,
-    /// Whether the latest submission has had no response. A block can make it final before then.
-    awaits_response: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -111,21 +109,12 @@ impl Transfers {
         self.set_state(sender, position, State::Sent);
         let account = &mut self.accounts[sender];
         account.submitted = account.submitted.max(position + 1);
-        let transfer = &mut account.transfers[position];
-        transfer.awaits_response = true;
-        Some(&transfer.submission)
+        Some(&account.transfers[position].submission)
     }
 
-    /// Records a response. Returns whether it is the first to the transfer's latest submission.
-    pub(crate) fn on_response(
-        &mut self,
-        now: Time,
-        id: &TransactionId,
-        response: Response,
-    ) -> bool {
-        let Some(&(sender, position)) = self.by_id.get(id) else { return false };
-        let transfer = &mut self.accounts[sender].transfers[position];
-        let is_first = std::mem::take(&mut transfer.awaits_response);
+    pub(crate) fn on_response(&mut self, now: Time, id: &TransactionId, response: Response) {
+        let Some(&(sender, position)) = self.by_id.get(id) else { return };
+        let transfer = &self.accounts[sender].transfers[position];
         let state = match (transfer.state, response) {
             (State::Final, _) | (_, Response::Final(_)) => State::Final,
             (_, Response::Accepted) => State::Accepted,
@@ -137,7 +126,6 @@ impl Transfers {
             }
         };
         self.set_state(sender, position, state);
-        is_first
     }
 
     /// Records a transaction of a final block. Blocks must be passed in order.
@@ -173,8 +161,7 @@ impl Transfers {
         let account = &mut self.accounts[sender];
         let submission = account.wallet.sign(self.network, Nonce(position as u64 + 1), operation);
         self.by_id.insert(submission.id, (sender, position));
-        let transfer = Transfer { submission, state: State::Unsent, awaits_response: false };
-        account.transfers.push(transfer);
+        account.transfers.push(Transfer { submission, state: State::Unsent });
     }
 
     fn set_state(&mut self, sender: usize, position: usize, state: State) {
