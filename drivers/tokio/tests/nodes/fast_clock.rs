@@ -118,6 +118,17 @@ async fn a_new_night_begins_after_a_real_week() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_weekly_script_can_reuse_its_idempotency_key() {
+    let Some(laptop) = Laptop::new() else { return };
+    for (hours, night, chips) in [(0, "night 1 begins", "5"), (WEEK, "night 2 begins", "6")] {
+        let host = laptop.host(hours, night).await;
+        // A key that has not expired is refused for another amount.
+        host.runs(&["invite", "--chips", chips, "--idempotency-key", "weekly"]).await;
+        stop(host).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_admits_for_twelve_real_hours() {
     let Some(laptop) = Laptop::new() else { return };
     let since_ms = unix_ms();

@@ -13,12 +13,13 @@ mod store;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
 use bitcraps_protocol::event::{CommandError, Notice};
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
+use bitcraps_protocol::time::Time;
 use bitcraps_store::idempotency_log::FILE;
 
 use self::chain::{Fate, absent_until, proves_absence};
@@ -29,7 +30,7 @@ use self::store::{Change, Doubt, Record, State, Store};
 use super::submitter::{Accepted, Prepared, is_overload, pending_id, roll_of};
 use super::{CauseCode, Code, Effect, Hub, Outcome, RequestError, ask, inclusion};
 use crate::runtime::Handle;
-use crate::sys::clock::unix_ms;
+use crate::sys::clock::{Clock, unix_ms};
 use crate::sys::sync::StdArc;
 
 /// The smallest jump of the clock that is kept from ageing the keys.
@@ -46,12 +47,14 @@ pub(super) struct Deduplicator {
     store: Option<Store>,
     /// Transactions that are pending in the node.
     watched: BTreeMap<ScopedKey, TransactionId>,
+    /// Unlike `Instant`, it advances during suspend, which would otherwise look like a jump.
+    monotonic: Clock,
     /// The last reading of the monotonic clock, and of the wall clock in Unix milliseconds.
-    clock: (Instant, u64),
+    clock: (Time, u64),
     /// The height up to which the node has continued the chain on which it stored its outcomes. It
     /// would have halted on another.
     continued: Height,
-    compact_at: Instant,
+    compact_at: Time,
 }
 
 /// The result of [`Deduplicator::resume`].
@@ -84,10 +87,21 @@ struct Attempt {
 impl Deduplicator {
     pub(super) fn new(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
         let (is_light, path) = (handle.status().light, data_dir.join(FILE));
-        let clock = (Instant::now(), unix_ms());
+        let (monotonic, clock) = (Clock::start(), (Time::ZERO, unix_ms()));
         let continued = if was_reset(data_dir) { Height(0) } else { handle.status().height };
         let (watched, compact_at) = (BTreeMap::new(), clock.0);
-        Self { handle, hub, is_light, path, store: None, watched, clock, continued, compact_at }
+        Self {
+            handle,
+            hub,
+            is_light,
+            path,
+            store: None,
+            watched,
+            monotonic,
+            clock,
+            continued,
+            compact_at,
+        }
     }
 
     /// Continues an earlier request with this key. Unless that is accepted, call [`Self::submit`].
@@ -167,7 +181,7 @@ impl Deduplicator {
     /// Keeps a jump of the wall clock from ageing the keys. Block time is no safeguard on a sole
     /// validator, where it follows that clock.
     pub(super) fn watch_clock(&mut self) {
-        let (now, now_ms) = (Instant::now(), unix_ms());
+        let (now, now_ms) = (self.monotonic.now(), unix_ms());
         let (before, before_ms) = std::mem::replace(&mut self.clock, (now, now_ms));
         let elapsed_ms = u64::try_from((now - before).as_millis()).unwrap_or(u64::MAX);
         let step_ms = now_ms.saturating_sub(before_ms).saturating_sub(elapsed_ms);

@@ -35,7 +35,8 @@ pub(super) struct Store {
     /// `None` if the file is missing or may end in a partial line, so that it must be rewritten.
     log: Option<File>,
     lines: usize,
-    swept_ms: u64,
+    /// The clock and block time at the last sweep. After a break, block time catches up later.
+    swept_ms: (u64, u64),
     /// Whether the file has expired keys, or the copies of a restore.
     has_excess: bool,
     /// The refusals of earlier runs, which have not changed since.
@@ -137,7 +138,7 @@ impl Store {
             scopes: BTreeMap::new(),
             log: None,
             lines: 0,
-            swept_ms: 0,
+            swept_ms: (0, 0),
             has_excess: false,
             old_refusals: BTreeSet::new(),
         };
@@ -224,10 +225,11 @@ impl Store {
     /// Removes the keys that are old by both the clock and block time. A clock that is more than
     /// the retention behind a key says nothing about it.
     pub(super) fn expire(&mut self, now_ms: u64, block_ms: u64) {
-        if now_ms.abs_diff(self.swept_ms) < SWEEP_INTERVAL_MS {
+        let elapsed_ms = now_ms.abs_diff(self.swept_ms.0).max(block_ms.abs_diff(self.swept_ms.1));
+        if elapsed_ms < SWEEP_INTERVAL_MS {
             return;
         }
-        self.swept_ms = now_ms;
+        self.swept_ms = (now_ms, block_ms);
         for records in self.scopes.values_mut() {
             records.retain(|_, record| {
                 let age_ms = block_ms
@@ -447,6 +449,17 @@ mod tests {
         assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
         store.compact(2 * late, 2 * late).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
+    }
+
+    #[test]
+    fn key_expires_as_soon_as_block_time_has_caught_up() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut store = Store::open(&directory.path().join("keys")).unwrap();
+        store.commit(vec![change(None, 0, State::Cancelled)]).unwrap();
+        let late = 2 * RETENTION_MS;
+        store.expire(late, 0);
+        store.expire(late + 1, late);
+        assert_eq!(store.iter().count(), 0);
     }
 
     #[test]
