@@ -38,6 +38,7 @@ use crate::data_dir::DataDir;
 use crate::files;
 use crate::journal;
 use crate::lock::{Lock, LockError};
+use crate::rescue::set_aside;
 use crate::secret;
 pub use given::{GivenError, given_passphrase};
 pub use seal::{BadPassphrase, Cost, Passphrase};
@@ -228,12 +229,15 @@ impl Identity {
         Ok((identity, true))
     }
 
-    /// Fails if `data_dir`, which has no identity, must not get a new one because it has a journal
-    /// or a game's backups.
+    /// Fails if `data_dir`, which has no identity, must not get a new one because it has a journal,
+    /// a game's backups or an interrupted `--set-aside`.
     pub fn check_creation(data_dir: &Path) -> Result<(), IdentityError> {
         let journal = journal::directory(data_dir);
+        let home = DataDir::new(data_dir);
         match journal::is_unused(&journal) {
-            Ok(true) if !DataDir::new(data_dir).game_backups().exists() => Ok(()),
+            Ok(true) if !home.game_backups().exists() && !set_aside::is_interrupted(&home) => {
+                Ok(())
+            }
             Ok(_) => Err(IdentityError::Missing { path: data_dir.join(FILE) }),
             Err(source) => Err(IdentityError::Io { path: journal, source }),
         }

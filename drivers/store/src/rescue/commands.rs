@@ -147,8 +147,10 @@ impl Guide<'_> {
         passphrase: Option<&Passphrase>,
         existing: ExistingKey,
     ) -> Result<(Identity, Option<PathBuf>), Refusal> {
-        self.complete_set_aside()?;
         let home = self.data_dir.directory();
+        // Completing the move can bring this very key back, which is no reason to refuse it.
+        let had_identity = home.join(set_aside::IDENTITY).exists();
+        self.complete_set_aside()?;
         let import = || Identity::import(home, words, bits, passphrase);
         let own = match Identity::outside(home) {
             Ok(Some(own)) => own,
@@ -182,7 +184,7 @@ impl Guide<'_> {
         if !is_same {
             return Err(refusal("another key", self.import_choices(existing)));
         }
-        if existing != ExistingKey::Replace {
+        if had_identity && existing != ExistingKey::Replace {
             let step = match own.is_sealed {
                 true => self.locked_out(),
                 false => self.shell.step(Purpose::SeeNextStep, Command::Status),

@@ -119,10 +119,14 @@ impl Guide<'_> {
             "there is no identity in {}, and only the identity that created a backup can decrypt it.",
             self.home()
         );
-        let repeat = "A --set-aside was interrupted: repeat that command, without --dry-run.";
         Message::from(cause)
-            .and(set_aside::is_interrupted(self.data_dir).then_some(repeat))
+            .and(self.repeat_set_aside())
             .and(self.shell.step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep)))
+    }
+
+    fn repeat_set_aside(&self) -> Message {
+        let repeat = "A --set-aside was interrupted: repeat that command, without --dry-run.";
+        set_aside::is_interrupted(self.data_dir).then_some(repeat).into()
     }
 
     /// Returns the warning of a `backup create` without a target, if the game has had one.
@@ -172,7 +176,8 @@ impl Guide<'_> {
             advice.problem.map(|problem| Diagnosis { problem, description: describe(problem) });
         let mut warnings = self.findings(advice);
         warnings.extend(self.reminders());
-        Notice { warnings, diagnosis, steps: self.steps(advice, source) }
+        let steps = self.repeat_set_aside().and(self.steps(advice, source));
+        Notice { warnings, diagnosis, steps }
     }
 
     /// Returns the warnings about the backups.

@@ -133,7 +133,7 @@ impl<'a> Restorer<'a> {
         };
         // The keys come first, so that a crash cannot leave a public network behind.
         let basis = plan.as_ref().and_then(Plan::basis);
-        let mut restored = self.restore_secrets(genesis, keypair, link, basis, dry_run)?;
+        let mut restored = self.write_secrets(genesis, keypair, link, basis, dry_run)?;
         if self.data_dir.genesis().is_err() {
             let name = "genesis";
             self.write(name, &genesis.encode(), dry_run)?;
@@ -154,8 +154,31 @@ impl<'a> Restorer<'a> {
     }
 
     /// Restores only the files that accompany backups, such as a private network's keys. `basis` is
-    /// the chain of backups that is about to replace the journal.
+    /// the chain of backups that is about to replace the journal. If it has a game that the key has
+    /// founded, the directory becomes [a game's](is_game) now, so that a crash cannot prevent that.
     pub fn restore_secrets(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        link: Option<&RoutedTicket>,
+        basis: Option<(&dyn Target, &[Backup])>,
+        dry_run: bool,
+    ) -> Result<Restored, BackupError> {
+        let restored = self.write_secrets(genesis, keypair, link, basis, dry_run)?;
+        let peer = keypair.peer();
+        // The backups of larger networks are too costly to read once more.
+        let is_founder = genesis.validators.iter().all(|card| card.address.peer == peer);
+        if let Some((target, chain)) = basis.filter(|_| is_founder && !dry_run)
+            && !self.data_dir.game_backups().exists()
+            && let Ok(node) = journal::start(genesis, Records::open(target, chain, keypair))
+            && node.state().game(&peer).is_some()
+        {
+            self.create_game_backups()?;
+        }
+        Ok(restored)
+    }
+
+    fn write_secrets(
         &self,
         genesis: &Genesis,
         keypair: &Keypair,

@@ -93,7 +93,7 @@ pub(super) fn run(data_dir: &DataDir, keeps_key: bool) -> Result<PathBuf, Backup
     complete(data_dir)
 }
 
-pub(super) fn is_interrupted(data_dir: &DataDir) -> bool {
+pub(crate) fn is_interrupted(data_dir: &DataDir) -> bool {
     data_dir.directory().join(UNFINISHED).join(IDENTITY).exists()
 }
 

@@ -199,7 +199,7 @@ fn search_neither_guesses_among_games_nor_copies_a_running_one_nor_lasts() {
 fn set_aside_loses_nothing_wherever_it_is_killed() {
     let root = scratch();
     let real = hosted(root.path(), "old", 1, 1);
-    kill_set_aside(root.path(), &real, real.data_dir.directory(), 2);
+    kill_set_aside(root.path(), &real, real.data_dir.directory(), 2, false);
 }
 
 #[test]
@@ -207,11 +207,29 @@ fn killed_set_aside_keeps_the_key_that_both_games_have() {
     let root = scratch();
     let (real, usb) = (hosted(root.path(), "old", 1, 1), root.path().join("usb"));
     back_up(&real, &usb, 1);
-    kill_set_aside(root.path(), &real, &usb, 1);
+    for imports_key in [false, true] {
+        kill_set_aside(scratch().path(), &real, &usb, 1, imports_key);
+    }
+}
+
+#[test]
+fn backup_restore_marks_a_game_before_it_writes_the_journal() {
+    let root = scratch();
+    let (real, usb) = (hosted(root.path(), "old", 1, 1), root.path().join("usb"));
+    let (chain, target) = ([back_up(&real, &usb, 1)], Directory::new(&usb));
+    let home = DataDir::new(&root.path().join("new"));
+    import_key(&home, &real, ExistingKey::Keep).unwrap();
+    for dry_run in [true, false] {
+        Restorer::new(&home, Some(&target), NOW)
+            .restore_secrets(&real.genesis, &real.keypair, None, Some((&target, &chain)), dry_run)
+            .unwrap();
+        assert_eq!(is_game(&home), !dry_run);
+    }
 }
 
 /// Restores `real` from `source` over a mistaken game of `key`, with a kill at each step in turn.
-fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8) {
+/// With `imports_key`, a missing identity is then imported, as `status` advises.
+fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8, imports_key: bool) {
     let request = Request { set_aside: true, ..Request::default() };
     for kill in 0.. {
         let home = hosted(root, &format!("new-{kill}"), key, 0).data_dir;
@@ -225,6 +243,12 @@ fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8) {
         assert!(guide(&home, NOW).may_have_game(), "`status` has no advice after kill {kill}");
         if set_aside::is_interrupted(&home) {
             assert!(guide(&home, NOW).missing_identity().to_string().contains("repeat that"));
+            let advice = guide(&home, NOW).next(Key::Missing).unwrap().to_string();
+            assert!(advice.contains("repeat that"), "kill {kill}: {advice}");
+            assert!(Identity::check_creation(home.directory()).is_err(), "kill {kill}");
+        }
+        if imports_key && Identity::outside(home.directory()).unwrap().is_none() {
+            import_key(&home, real, ExistingKey::Keep).unwrap();
         }
         // Before any source is read, because a bucket or a friend has no key to offer.
         guide(&home, NOW).complete_set_aside().unwrap();
