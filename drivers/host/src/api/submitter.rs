@@ -31,6 +31,9 @@ use crate::sys::sync::{Mutex, StdArc, lock};
 const QUEUE: usize = 512;
 /// How often an idle thread stores the outcomes of keyed transactions.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a request with an old key waits for a recent block. After a break, an idle network needs
+/// about 20 s for one.
+const BLOCK_TIME_WAIT: Duration = Duration::from_secs(30);
 
 /// The submission queue of one node. Dropping it stops its thread.
 pub(super) struct Submitter {
@@ -58,8 +61,15 @@ pub(super) struct Accepted {
 
 type Reply<T> = oneshot::Sender<Result<T, RequestError>>;
 
+struct Resumption {
+    request: KeyedRequest,
+    /// The end of any wait for a recent block.
+    deadline: Instant,
+    reply: Reply<Resumed>,
+}
+
 enum Job {
-    Resume(KeyedRequest, Reply<Resumed>),
+    Resume(Resumption),
     Submit {
         key: Option<KeyedRequest>,
         prepared: Box<Prepared>,
@@ -78,7 +88,13 @@ impl Submitter {
         let (jobs, queue) = sync_channel(QUEUE);
         let stop = StdArc::new(AtomicBool::new(false));
         let keys = Deduplicator::new(handle.clone(), hub.clone(), data_dir);
-        let worker = Worker { handle: handle.clone(), hub, keys, in_flight: Vec::new() };
+        let worker = Worker {
+            handle: handle.clone(),
+            hub,
+            keys,
+            in_flight: Vec::new(),
+            postponed: Vec::new(),
+        };
         let stopped = stop.clone();
         let thread = thread::Builder::new().name("bitcraps-submit".into());
         let thread = thread.spawn(move || worker.run(&queue, &stopped)).inspect_err(|error| {
@@ -129,7 +145,8 @@ impl Submitter {
     }
 
     async fn resume(&self, request: &KeyedRequest) -> Result<Resumed, RequestError> {
-        let resumed = self.enqueue(|reply| Job::Resume(request.clone(), reply));
+        let (request, deadline) = (request.clone(), Instant::now() + BLOCK_TIME_WAIT);
+        let resumed = self.enqueue(|reply| Job::Resume(Resumption { request, deadline, reply }));
         // The key may have a transaction.
         let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
         resumed.await.map_err(|_| RequestError::halted())?
@@ -224,6 +241,14 @@ impl Drop for Submitter {
     }
 }
 
+impl Resumption {
+    fn must_wait(&self, keys: &mut Deduplicator) -> bool {
+        Instant::now() < self.deadline
+            && !self.reply.is_canceled()
+            && keys.awaits_block_time(&self.request.key)
+    }
+}
+
 struct KeyLock<'a> {
     submitter: &'a Submitter,
     key: ScopedKey,
@@ -241,6 +266,8 @@ struct Worker {
     keys: Deduplicator,
     /// Submissions without a key that the node has not answered, and so may not have signed.
     in_flight: Vec<oneshot::Receiver<()>>,
+    /// At most [`QUEUE`] requests that wait for a recent block, while others go ahead.
+    postponed: Vec<Resumption>,
 }
 
 impl Worker {
@@ -250,7 +277,7 @@ impl Worker {
         self.keys.list_undecided();
         while !stop.load(Ordering::Acquire) {
             // A job that wakes the thread must not wait for the disk.
-            let job = queue.try_recv().or_else(|_| {
+            let job = self.take_postponed().map_or_else(|| queue.try_recv(), Ok).or_else(|_| {
                 thread::park_timeout(FLUSH_INTERVAL);
                 queue.try_recv()
             });
@@ -267,12 +294,22 @@ impl Worker {
         }
     }
 
+    /// Returns a postponed job whose wait has ended.
+    fn take_postponed(&mut self) -> Option<Job> {
+        let index = self.postponed.iter().position(|job| !job.must_wait(&mut self.keys))?;
+        Some(Job::Resume(self.postponed.remove(index)))
+    }
+
     /// Replies fail only if the client has disconnected.
     async fn process(&mut self, job: Job) {
         match job {
             Job::Barrier(prepared, reply) => self.forward_barrier(prepared, reply).await,
-            Job::Resume(_, reply) if reply.is_canceled() => {}
-            Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
+            Job::Resume(job) if job.reply.is_canceled() => {}
+            Job::Resume(job) if self.postponed.len() < QUEUE && job.must_wait(&mut self.keys) => {
+                tracing::info!("a request with an old idempotency key waits for a recent block");
+                self.postponed.push(job);
+            }
+            Job::Resume(job) => drop(job.reply.send(self.keys.resume(&job.request).await)),
             Job::Remember(id, reply) => drop(reply.send(self.keys.remember(id).await)),
             Job::Find(id, reply) => drop(reply.send(self.keys.find(id))),
             Job::Watch(id) => self.keys.watch(id),

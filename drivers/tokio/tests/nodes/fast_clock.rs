@@ -1,10 +1,12 @@
-//! A host whose clock was once a month fast: nights and links still end in real time. The tests
-//! need `faketime`.
+//! A host whose clock was once a month fast: nights and links still end in real time. So do
+//! idempotency keys after a break. The tests need `faketime`.
 
 use std::fs;
+use std::time::Instant;
 
-use bitcraps_host::api::{GameInvitationView, GameView};
+use bitcraps_host::api::{GameInvitationView, GameView, OperationRequest, TransactionState};
 use bitcraps_host::clock::unix_ms;
+use bitcraps_tokio::api_client::ClientError;
 use jiff::Timestamp;
 use tempfile::TempDir;
 
@@ -119,13 +121,40 @@ async fn a_new_night_begins_after_a_real_week() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_weekly_script_can_reuse_its_idempotency_key() {
-    let Some(laptop) = Laptop::new() else { return };
-    for (hours, night, chips) in [(0, "night 1 begins", "5"), (WEEK, "night 2 begins", "6")] {
-        let host = laptop.host(hours, night).await;
-        // A key that has not expired is refused for another amount.
-        host.runs(&["invite", "--chips", chips, "--idempotency-key", "weekly"]).await;
-        stop(host).await;
+    let [Some(laptop), Some(full), Some(light)] = [(); 3].map(|()| Laptop::new()) else { return };
+    let host = laptop.host(0, "night 1 begins").await;
+    let (ticket, payee) = (ticket(&host).await, host.client.status().await.unwrap().address);
+    let join = ["join", &ticket, "--peers", &laptop.listen, "--name"];
+    let guests = |hours| {
+        let ben = light.start(hours, &[&join[..], &["ben", "--light"]].concat());
+        [full.start(hours, &[&join[..], &["anna"]].concat()), ben]
+    };
+    // A key that has not expired is refused for another amount.
+    let pay = async |node: &Terminal, amount, retries| {
+        until("the node runs", async || node.client.status().await.ok()).await;
+        let client = node.client.with_idempotency_key(Some("weekly".parse().unwrap()));
+        let transfer = OperationRequest::Transfer { to: payee.clone(), amount };
+        let view = client.with_retries(retries).execute(transfer, |_| {}).await?;
+        assert!(matches!(view.state, TransactionState::Final { .. }), "{view:?}");
+        Ok::<_, ClientError>(())
+    };
+    for guest in guests(0) {
+        guest.prints("your name is").await;
+        pay(&guest, 5, 3).await.unwrap();
+        stop(guest).await;
     }
+    pay(&host, 5, 0).await.unwrap();
+    stop(host).await;
+
+    // Without the host, a guest cannot tell a week from a wrong clock. Its client waits for 40 s.
+    let (guests, began) = (guests(WEEK), Instant::now());
+    let error = pay(&guests[0], 5, 0).await.unwrap_err();
+    assert!(error.to_string().contains("cannot tell whether"), "{error}");
+    assert!(began.elapsed().as_secs() >= 30);
+
+    // Unlike `host`, `node` does not bring block time up to date first.
+    let host = laptop.start(WEEK, &["node"]);
+    tokio::try_join!(pay(&host, 6, 0), pay(&guests[0], 6, 3), pay(&guests[1], 6, 3)).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

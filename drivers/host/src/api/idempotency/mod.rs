@@ -195,7 +195,7 @@ impl Deduplicator {
 
     /// Drops expired keys and merged copies from the file, of which each backup takes a copy.
     pub(super) fn compact_if_due(&mut self) {
-        let ((now, now_ms), block_ms) = (self.clock, self.handle.status().time.as_millis());
+        let ((now, now_ms), block_ms) = (self.clock, self.block_ms());
         if now < self.compact_at {
             return;
         }
@@ -208,12 +208,33 @@ impl Deduplicator {
         }
     }
 
+    /// Expires keys, and returns whether only a newer block can tell a retry with `key` from a new
+    /// request that reuses it.
+    pub(super) fn awaits_block_time(&mut self, key: &ScopedKey) -> bool {
+        self.watch_clock();
+        let (now_ms, block_ms) = (self.clock.1, self.block_ms());
+        let Ok(store) = self.store() else { return false };
+        store.expire(now_ms, block_ms);
+        store.awaits_block_time(key, now_ms, block_ms) && !self.watched.contains_key(key)
+    }
+
+    /// Returns block time. That of a sole validator follows its clock, so no block is needed.
+    fn block_ms(&self) -> u64 {
+        let status = self.handle.status();
+        let is_sole = status.validators == 1 && status.validator.is_some();
+        status.time.as_millis().max(if is_sole { self.clock.1 } else { 0 })
+    }
+
     async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
         self.store_outcomes();
-        self.watch_clock();
-        let (now_ms, block_ms) = (self.clock.1, self.handle.status().time.as_millis());
+        if self.awaits_block_time(&request.key) {
+            let message = "cannot tell whether this idempotency key has expired, because the latest \
+                           block is old: check `bitcraps status` and this computer's clock, then retry";
+            let error = RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message);
+            // Without the id, whose outcome a client would take for that of this request.
+            return Err(error.with_effect(Effect::Unknown, None));
+        }
         let store = self.store().map_err(|error| error.uncertain(None))?;
-        store.expire(now_ms, block_ms);
         let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
         let id = record.id;
         if record.fingerprint != request.fingerprint {

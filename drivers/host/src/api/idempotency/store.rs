@@ -21,6 +21,8 @@ use crate::api::{InvitationView, hex, unhex};
 const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 /// How often expired keys are removed while the store is in use.
 const SWEEP_INTERVAL_MS: u64 = 60_000;
+/// The age beyond which block time is outdated. On an idle network, it reaches about 20 s.
+const MAX_BLOCK_AGE_MS: u64 = 60_000;
 /// The most keys of the owner, and of each plugin. None is evicted early: new ones are refused.
 const OWNER_KEYS: usize = 100_000;
 const PLUGIN_KEYS: usize = 20_000;
@@ -239,6 +241,12 @@ impl Store {
                 age_ms <= RETENTION_MS
             });
         }
+    }
+
+    /// Returns whether `key` is old by the clock, and block time is too far behind to confirm that.
+    pub(super) fn awaits_block_time(&self, key: &ScopedKey, now_ms: u64, block_ms: u64) -> bool {
+        now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS
+            && self.get(key).is_some_and(|it| now_ms.saturating_sub(it.created_ms) > RETENTION_MS)
     }
 
     /// Expires keys, and rewrites the log if that makes it shorter.
