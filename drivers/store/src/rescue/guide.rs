@@ -120,12 +120,12 @@ impl Guide<'_> {
             self.home()
         );
         Message::from(cause)
-            .and(self.repeat_set_aside())
             .and(self.shell.step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep)))
+            .and(self.repeat_set_aside())
     }
 
     fn repeat_set_aside(&self) -> Message {
-        let repeat = "A --set-aside was interrupted: repeat that command, without --dry-run.";
+        let repeat = "Or, as a --set-aside was interrupted, repeat that command without --dry-run.";
         set_aside::is_interrupted(self.data_dir).then_some(repeat).into()
     }
 
@@ -176,7 +176,7 @@ impl Guide<'_> {
             advice.problem.map(|problem| Diagnosis { problem, description: describe(problem) });
         let mut warnings = self.findings(advice);
         warnings.extend(self.reminders());
-        let steps = self.repeat_set_aside().and(self.steps(advice, source));
+        let steps = self.steps(advice, source).and(self.repeat_set_aside());
         Notice { warnings, diagnosis, steps }
     }
 
