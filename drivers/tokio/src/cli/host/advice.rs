@@ -1,6 +1,7 @@
 //! Connects commands to the store's [`Guide`], which chooses every next step.
 
 use std::fmt::Display;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use bitcraps_host::Identity;
@@ -175,11 +176,14 @@ pub(crate) fn explain(config: &Settings, error: anyhow::Error) -> anyhow::Error 
     {
         return with_step(error, &found);
     }
-    let is_stopped = matches!(
-        error.downcast_ref(),
-        Some(ClientError::Unreachable { data_dir, .. }) if data_dir == home
-    );
-    let Some(text) = is_stopped.then(|| describe_stopped(config)).flatten() else { return error };
+    let source = match error.downcast_ref() {
+        Some(ClientError::Unreachable { data_dir, source }) if data_dir == home => source,
+        _ => return error,
+    };
+    let Some(mut text) = describe_stopped(config) else { return error };
+    if source.kind() == ErrorKind::PermissionDenied {
+        text = format!("{text}\nwarning: cannot connect to the node's API: {source}");
+    }
     ClientError::Refused(RequestError::new(Code::Unreachable, CauseCode::NODE_UNREACHABLE, text))
         .into()
 }
