@@ -13,6 +13,7 @@ use std::task::{Context, Wake, Waker};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError};
@@ -20,7 +21,7 @@ use futures_channel::oneshot;
 
 use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey, Stored};
 use super::purse::Reserved;
-use super::reads::barrier::pending_roll;
+use super::reads::barrier::{self, pending_roll};
 use super::route::WAIT;
 use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError, inclusion};
 use crate::runtime::Handle;
@@ -94,6 +95,7 @@ impl Submitter {
             keys,
             in_flight: Vec::new(),
             postponed: Vec::new(),
+            block_requested_at: None,
         };
         let stopped = stop.clone();
         let thread = thread::Builder::new().name("bitcraps-submit".into());
@@ -113,11 +115,12 @@ impl Submitter {
         let _lock;
         let mut earlier = None;
         if let Some(request) = &key {
+            let deadline = Instant::now() + BLOCK_TIME_WAIT;
             _lock = self.lock_key(&request.key).await;
-            let mut resumed = self.resume(request).await;
+            let mut resumed = self.resume(request, deadline).await;
             if resumed.as_ref().is_err_and(inclusion::is_indexing) {
                 inclusion::await_index(&self.handle).await;
-                resumed = self.resume(request).await;
+                resumed = self.resume(request, deadline).await;
             }
             match resumed? {
                 Resumed::Accepted(accepted) => return Ok(accepted),
@@ -144,8 +147,12 @@ impl Submitter {
         })
     }
 
-    async fn resume(&self, request: &KeyedRequest) -> Result<Resumed, RequestError> {
-        let (request, deadline) = (request.clone(), Instant::now() + BLOCK_TIME_WAIT);
+    async fn resume(
+        &self,
+        request: &KeyedRequest,
+        deadline: Instant,
+    ) -> Result<Resumed, RequestError> {
+        let request = request.clone();
         let resumed = self.enqueue(|reply| Job::Resume(Resumption { request, deadline, reply }));
         // The key may have a transaction.
         let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
@@ -268,6 +275,8 @@ struct Worker {
     in_flight: Vec<oneshot::Receiver<()>>,
     /// At most [`QUEUE`] requests that wait for a recent block, while others go ahead.
     postponed: Vec<Resumption>,
+    /// The height at which they last requested one. In an outage, more requests would pile up.
+    block_requested_at: Option<Height>,
 }
 
 impl Worker {
@@ -306,14 +315,21 @@ impl Worker {
             Job::Barrier(prepared, reply) => self.forward_barrier(prepared, reply).await,
             Job::Resume(job) if job.reply.is_canceled() => {}
             Job::Resume(job) if self.postponed.len() < QUEUE && job.must_wait(&mut self.keys) => {
-                tracing::info!("a request with an old idempotency key waits for a recent block");
-                self.postponed.push(job);
+                self.postpone(job).await;
             }
             Job::Resume(job) => drop(job.reply.send(self.keys.resume(&job.request).await)),
             Job::Remember(id, reply) => drop(reply.send(self.keys.remember(id).await)),
             Job::Find(id, reply) => drop(reply.send(self.keys.find(id))),
             Job::Watch(id) => self.keys.watch(id),
-            Job::BeforeCancel(reply) => drop(reply.send(Ok(()))),
+            Job::BeforeCancel(reply) => {
+                for job in self.postponed.drain(..) {
+                    let message = "cancelled while it waited for a recent block";
+                    let error = RequestError::new(Code::Failed, CauseCode::WITHDRAWN, message);
+                    // It may have been the retry of a payment that is final.
+                    drop(job.reply.send(Err(error.with_effect(Effect::Unknown, None))));
+                }
+                drop(reply.send(Ok(())));
+            }
             Job::Submit { deadline, reply, .. } if deadline < Instant::now() => {
                 drop(reply.send(Err(CommandError::MempoolFull.into())));
             }
@@ -325,6 +341,20 @@ impl Worker {
             }
             Job::Submit { key: None, prepared, reply, .. } => self.forward(*prepared, reply),
         }
+    }
+
+    /// Keeps `job` until there is a recent block. For the node's owner, a read barrier causes one.
+    async fn postpone(&mut self, job: Resumption) {
+        tracing::info!("a request with an old idempotency key waits for a recent block");
+        let status = self.handle.status();
+        if job.request.key.plugin.is_none()
+            && self.block_requested_at.replace(status.height) != Some(status.height)
+            && let Ok(operation) = barrier::operation(status.peer)
+        {
+            let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
+            self.forward_barrier(prepared, oneshot::channel().0).await;
+        }
+        self.postponed.push(job);
     }
 
     async fn forward_barrier(&mut self, prepared: Box<Prepared>, reply: Reply<Accepted>) {

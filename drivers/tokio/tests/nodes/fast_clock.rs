@@ -2,13 +2,14 @@
 //! idempotency keys after a break. The tests need `faketime`.
 
 use std::fs;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{GameInvitationView, GameView, OperationRequest, TransactionState};
 use bitcraps_host::clock::unix_ms;
 use bitcraps_tokio::api_client::ClientError;
 use jiff::Timestamp;
 use tempfile::TempDir;
+use tokio::time::{sleep, timeout};
 
 use crate::cli::command;
 use crate::cluster::{free_place, until};
@@ -147,13 +148,28 @@ async fn a_weekly_script_can_reuse_its_idempotency_key() {
     stop(host).await;
 
     // Without the host, a guest cannot tell a week from a wrong clock. Its client waits for 40 s.
-    let (guests, began) = (guests(WEEK), Instant::now());
-    let error = pay(&guests[0], 5, 0).await.unwrap_err();
-    assert!(error.to_string().contains("cannot tell whether"), "{error}");
+    let (anna, began) = (full.start(WEEK, &["node"]), Instant::now());
+    let (first, duplicate) = tokio::join!(pay(&anna, 5, 0), pay(&anna, 5, 0));
+    for error in [first, duplicate].map(Result::unwrap_err) {
+        assert!(error.to_string().contains("cannot tell whether"), "{error}");
+    }
     assert!(began.elapsed().as_secs() >= 30);
 
+    let keep_cancelling = async {
+        loop {
+            let pause = Duration::from_secs(1);
+            let _ = tokio::join!(timeout(pause, anna.client.cancel()), sleep(pause));
+        }
+    };
+    let error = tokio::select! {
+        result = pay(&anna, 5, 3) => result.unwrap_err(),
+        never = keep_cancelling => never,
+    };
+    assert!(error.to_string().contains("cancelled while it waited"), "{error}");
+    stop(anna).await;
+
     // Unlike `host`, `node` does not bring block time up to date first.
-    let host = laptop.start(WEEK, &["node"]);
+    let (host, guests) = (laptop.start(WEEK, &["node"]), guests(WEEK));
     tokio::try_join!(pay(&host, 6, 0), pay(&guests[0], 6, 3), pay(&guests[1], 6, 3)).unwrap();
 }
 

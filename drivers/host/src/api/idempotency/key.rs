@@ -15,7 +15,7 @@ pub struct IdempotencyKey(String);
 /// A hashed key in the namespace of the owner or of one plugin.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(in crate::api) struct ScopedKey {
-    pub(super) plugin: Option<String>,
+    pub(in crate::api) plugin: Option<String>,
     pub(super) hash: Hash,
 }
 

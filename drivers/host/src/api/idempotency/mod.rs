@@ -195,7 +195,8 @@ impl Deduplicator {
 
     /// Drops expired keys and merged copies from the file, of which each backup takes a copy.
     pub(super) fn compact_if_due(&mut self) {
-        let ((now, now_ms), block_ms) = (self.clock, self.block_ms());
+        // Real block time even on a sole validator: a brief start with a wrong clock keeps its keys.
+        let ((now, now_ms), block_ms) = (self.clock, self.handle.status().time.as_millis());
         if now < self.compact_at {
             return;
         }
@@ -229,7 +230,8 @@ impl Deduplicator {
         self.store_outcomes();
         if self.awaits_block_time(&request.key) {
             let message = "cannot tell whether this idempotency key has expired, because the latest \
-                           block is old: check `bitcraps status` and this computer's clock, then retry";
+                           block is old by this computer's clock: check that clock and \
+                           `bitcraps status`, then retry";
             let error = RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message);
             // Without the id, whose outcome a client would take for that of this request.
             return Err(error.with_effect(Effect::Unknown, None));

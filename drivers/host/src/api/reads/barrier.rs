@@ -171,7 +171,7 @@ pub(in crate::api) async fn pending_roll(handle: &Handle, hub: &Hub) -> Option<T
 }
 
 /// Returns a transfer that nobody has signed before, whichever nonce a restarted node gives it.
-fn operation(peer: PeerId) -> Result<Operation, RequestError> {
+pub(in crate::api) fn operation(peer: PeerId) -> Result<Operation, RequestError> {
     let mut random = [0; 8];
     getrandom::fill(&mut random).map_err(|error| {
         let message = format!("a fresh read needs random bytes from the system: {error}");
