@@ -8,6 +8,8 @@ pub(crate) const NIGHTS: &str = "nights";
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
+/// The folder in which a `--set-aside` gathers the files that it moves.
+pub(crate) const UNFINISHED_SET_ASIDE: &str = "set-aside.unfinished";
 pub(crate) const HOST_OPTIONS: &str = "host-options";
 pub(crate) const HOST_RULES: &str = "host-rules.json";
 /// The house rules of the game's latest night.

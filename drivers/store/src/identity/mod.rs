@@ -34,11 +34,10 @@ use bitcraps_api::user_file;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use zeroize::Zeroizing;
 
-use crate::data_dir::DataDir;
+use crate::data_dir::{DataDir, layout};
 use crate::files;
 use crate::journal;
 use crate::lock::{Lock, LockError};
-use crate::rescue::set_aside;
 use crate::secret;
 pub use given::{GivenError, given_passphrase};
 pub use seal::{BadPassphrase, Cost, Passphrase};
@@ -233,11 +232,9 @@ impl Identity {
     /// a game's backups or an interrupted `--set-aside`.
     pub fn check_creation(data_dir: &Path) -> Result<(), IdentityError> {
         let journal = journal::directory(data_dir);
-        let home = DataDir::new(data_dir);
+        let is_moving = data_dir.join(layout::UNFINISHED_SET_ASIDE).join(FILE).exists();
         match journal::is_unused(&journal) {
-            Ok(true) if !home.game_backups().exists() && !set_aside::is_interrupted(&home) => {
-                Ok(())
-            }
+            Ok(true) if !is_moving && !DataDir::new(data_dir).game_backups().exists() => Ok(()),
             Ok(_) => Err(IdentityError::Missing { path: data_dir.join(FILE) }),
             Err(source) => Err(IdentityError::Io { path: journal, source }),
         }

@@ -18,7 +18,7 @@ mod other_game;
 mod restore;
 mod restorer;
 mod secrets;
-pub(crate) mod set_aside;
+mod set_aside;
 mod source;
 mod step;
 #[cfg(test)]

@@ -23,7 +23,7 @@ use crate::{Identity, files, mount};
 
 pub(super) const PREFIX: &str = "set-aside";
 pub(super) const IDENTITY: &str = "identity";
-const UNFINISHED: &str = "set-aside.unfinished";
+const UNFINISHED: &str = layout::UNFINISHED_SET_ASIDE;
 /// A marker in that folder: the data directory gets a copy of the identity back.
 const KEEP_KEY: &str = "keep-key";
 /// The files that belong to the directory, but would mislead another key.
@@ -93,7 +93,7 @@ pub(super) fn run(data_dir: &DataDir, keeps_key: bool) -> Result<PathBuf, Backup
     complete(data_dir)
 }
 
-pub(crate) fn is_interrupted(data_dir: &DataDir) -> bool {
+pub(super) fn is_interrupted(data_dir: &DataDir) -> bool {
     data_dir.directory().join(UNFINISHED).join(IDENTITY).exists()
 }
 
