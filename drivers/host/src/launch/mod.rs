@@ -87,6 +87,9 @@ impl Launched {
         if config.isolated.value {
             host.handle().isolate();
         }
+        if let Err(error) = bitcraps_store::rescue::keep_settings(&home) {
+            tracing::warn!(%error, "another restore may replace the settings; check the disk");
+        }
         log_notices(&host.handle(), address);
         let (auditor, waiting) = Auditor::new();
         Ok(Self {

@@ -7,7 +7,7 @@
 //!         · ChaCha20-Poly1305 of a map from names to contents, with all before as associated data
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
@@ -99,6 +99,10 @@ impl Attachment {
         Some(attachment)
     }
 
+    pub(crate) fn get(&self, name: &str) -> Option<&[u8]> {
+        self.0.get(name).map(Vec::as_slice)
+    }
+
     /// Returns the size of the largest file that can still be added.
     fn room(&self) -> usize {
         MAX_BYTES.saturating_sub(encode(&self.0).len() + OVERHEAD_BYTES)
@@ -146,6 +150,19 @@ impl Attachment {
         let damaged = BackupError::Damaged { name, what: "its content was modified" };
         open().map(|files| Some(Self(files))).ok_or(damaged)
     }
+}
+
+/// Returns the lines of an attached file that are not empty.
+pub(crate) fn lines(file: &[u8]) -> impl Iterator<Item = &[u8]> {
+    file.split(|byte| *byte == b'\n').filter(|line| !line.is_empty())
+}
+
+/// Returns the distinct lines of `files` in order, or `None` if there are none.
+pub(crate) fn union<'a>(files: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>> {
+    let mut seen = BTreeSet::new();
+    let lines = files.flat_map(lines).filter(|line| seen.insert(*line));
+    let text: Vec<u8> = lines.flat_map(|line| [line, b"\n"].concat()).collect();
+    (!text.is_empty()).then_some(text)
 }
 
 /// Returns the name under which a target stores the attachment of the backup `name`.

@@ -8,6 +8,8 @@ pub(crate) const NIGHTS: &str = "nights";
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
+/// The age of files that a restore has left beside newer blocks.
+pub(crate) const STALE_FILES: &str = "stale-files";
 /// The folder in which a `--set-aside` gathers the files that it moves.
 pub(crate) const UNFINISHED_SET_ASIDE: &str = "set-aside.unfinished";
 pub(crate) const HOST_OPTIONS: &str = "host-options";
@@ -21,7 +23,7 @@ const BOTS: u8 = 8;
 /// about them, first, so that a crash cannot leave a public network behind.
 pub const TABLE: &[Row] = &[
     Row::network(&[NETWORK_KEYS]).secret().attached(Rule::HighestKey).archived(),
-    Row::network(&[PRIVACY_UNKNOWN]).attached(Rule::Optional),
+    Row::network(&[PRIVACY_UNKNOWN, STALE_FILES]).attached(Rule::Optional),
     Row::node(&["identity"]).secret().archived(),
     Row::network(&["genesis"]).chain().archived(),
     Row::network(&["journal"]).chain(),

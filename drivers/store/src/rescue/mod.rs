@@ -20,6 +20,7 @@ mod restorer;
 mod secrets;
 mod set_aside;
 mod source;
+mod stale;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ pub use self::moving::{ImportError, Imported, Move, Staging, portable};
 pub use self::restore::{Report, Request, stored_addresses};
 pub use self::restorer::{Restored, Restorer, remember_target};
 pub use self::source::RestoreSource;
+pub use self::stale::keep_settings;
 pub use self::step::{ExistingKey, Message};
 pub use self::words::{Shell, grouped};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};

@@ -10,20 +10,17 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::other_game::OtherGame;
+use super::stale::Stale;
 use super::step::{Argument, Purpose};
 use super::{
     Guide, Key, Message, Move, Notice, Problem, Refusal, Remedy, RestoreSource, Restored, Restorer,
-    Start, elsewhere, is_game, markers, set_aside,
+    Start, elsewhere, highest_block, is_game, markers, set_aside,
 };
 use crate::backup::location::remembered;
 use crate::backup::{self, Backup, BackupError, Directory, Target, Unusable};
 use crate::data_dir::DataDir;
-use crate::journal::Origin;
+use crate::journal::{self, Origin};
 use crate::{Identity, files};
-
-const STALE_FILES: &str = "the restored backup lacks an intact `.files`, so the closed nights, the \
-    link and the keys may be outdated. If you have that file, copy it beside the backup, move \
-    `nights` out of the data directory, and repeat this command before you start";
 
 /// The arguments of `game restore`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -64,6 +61,8 @@ struct Run<'a> {
     target: Option<&'a dyn Target>,
     /// The other folders with backups.
     found: &'a [Directory],
+    /// Whether the data directory had a game of this key before.
+    had_game: bool,
 }
 
 impl Guide<'_> {
@@ -74,7 +73,10 @@ impl Guide<'_> {
         let (main, found) = folders.unwrap_or_default();
         let main = main.as_ref().map(|folder| folder as &dyn Target);
         let target = main.or(request.target).or(self.backup);
-        let report = Run { guide: self, keypair, request, target, found: &found }.execute()?;
+        let had_game =
+            is_game(self.data_dir) && elsewhere::has_key(self.data_dir.directory(), keypair.peer());
+        let report =
+            Run { guide: self, keypair, request, target, found: &found, had_game }.execute()?;
         if let Some(source) = request.source {
             source.keep_if_named(report.warnings.iter().chain([&report.summary]));
         }
@@ -106,7 +108,23 @@ impl Guide<'_> {
             notice.steps.push(self.start_step(Purpose::KeepOlderState, start, Some(&place)));
         }
         notice.steps = Message::from(self.dial_note()).and(notice.steps);
+        let directory = journal::directory(self.data_dir.directory());
+        if is_game(self.data_dir)
+            && !markers::is_privacy_unknown(self.data_dir)
+            && let Some((stale, origin)) =
+                Stale::read(self.data_dir).zip(journal::origin(&directory)?)
+            && stale.needs_warning(highest_block(&directory, origin)?)
+        {
+            notice.warnings.push(self.stale_files_warning());
+        }
         Ok(notice)
+    }
+
+    fn stale_files_warning(&self) -> Message {
+        let cause = "the restored blocks came without their `.files`, so the game's closed nights, \
+                     link, keys and settings may be outdated. Settings can be restored only before \
+                     you start the game.";
+        Message::from(cause).and(self.shell.restore_step(Purpose::FindFiles, Argument::AnyTarget))
     }
 
     /// Names the peers that a start contacts without being told to, if there are any.
@@ -376,8 +394,10 @@ impl<'a> Run<'a> {
             let advice = "if the game was private, use one from before the loss";
             warnings.push(format!("this link has no network key; {advice}").into());
         }
-        if restored.are_files_stale && !restored.is_privacy_unknown && !self.asks_friends() {
-            warnings.push(STALE_FILES.into());
+        // A new directory that is restored from a friend has its own warning.
+        let is_explained = self.asks_friends() && !self.had_game;
+        if restored.are_files_stale && !restored.is_privacy_unknown && !is_explained {
+            warnings.push(self.guide.stale_files_warning());
         }
         // Otherwise the next step has this warning.
         if restored.is_privacy_unknown

@@ -13,7 +13,7 @@ use super::secrets::Secrets;
 use super::{ACCEPTED, Effect, Plan, Problem, is_game, markers, set_aside};
 use crate::backup::attachment::BACKUP_TARGET;
 use crate::backup::{self, Backup, BackupError, Directory, Records, Target, Unusable};
-use crate::data_dir::layout::PRIVACY_UNKNOWN;
+use crate::data_dir::layout::{PRIVACY_UNKNOWN, STALE_FILES};
 use crate::data_dir::{DataDir, DataDirError};
 use crate::journal::{self, JournalError, Origin, Recovery};
 use crate::{access, files};
@@ -187,7 +187,7 @@ impl<'a> Restorer<'a> {
         dry_run: bool,
     ) -> Result<Restored, BackupError> {
         let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        let Secrets { mut files, is_privacy_unknown, are_files_stale } =
+        let Secrets { mut files, is_privacy_unknown, are_files_stale, stale } =
             Secrets::find(self, origin, keypair, link, basis)?;
         // After a crash, `peers` without a genesis would pass for a relay's directory.
         let peers = files.iter().position(|(name, _)| name == "peers");
@@ -196,8 +196,14 @@ impl<'a> Restorer<'a> {
         }
         files.iter().try_for_each(|(name, bytes)| self.write(name, bytes, dry_run))?;
         let files = files.into_iter().map(|(name, _)| name).collect();
+        // After the files and before the journal, so that a repetition completes either.
+        match stale {
+            Some(record) => self.write(STALE_FILES, &record, dry_run)?,
+            None if dry_run => {}
+            None => self.mark(STALE_FILES, false)?,
+        }
         if !dry_run {
-            self.mark_privacy_unknown(is_privacy_unknown)?;
+            self.mark(PRIVACY_UNKNOWN, is_privacy_unknown)?;
         }
         // The record of the game's target is missing with the attachments.
         let has_record = self.data_dir.directory().join(BACKUP_TARGET).exists();
@@ -210,8 +216,8 @@ impl<'a> Restorer<'a> {
         Ok(Restored { effect: None, unresolved: None, files, is_privacy_unknown, are_files_stale })
     }
 
-    fn mark_privacy_unknown(&self, is_privacy_unknown: bool) -> Result<(), BackupError> {
-        markers::set(self.data_dir, PRIVACY_UNKNOWN, is_privacy_unknown)
+    fn mark(&self, name: &str, exists: bool) -> Result<(), BackupError> {
+        markers::set(self.data_dir, name, exists)
             .map_err(BackupError::at(self.data_dir.directory(), "write to"))
     }
 
@@ -272,9 +278,8 @@ impl<'a> Restorer<'a> {
         }
         // Up to 0.5.0, the backups of other public nodes had no attachment.
         if !is_game(self.data_dir) && markers::is_privacy_unknown(self.data_dir) {
-            let forgotten = markers::set(self.data_dir, BACKUP_TARGET, false);
-            forgotten.map_err(BackupError::at(self.data_dir.directory(), "write to"))?;
-            self.mark_privacy_unknown(false)?;
+            self.mark(BACKUP_TARGET, false)?;
+            self.mark(PRIVACY_UNKNOWN, false)?;
         }
         Ok(())
     }

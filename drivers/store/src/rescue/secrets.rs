@@ -12,11 +12,12 @@ use bitcraps_protocol::keyring::StoredKeys;
 use data_encoding::HEXLOWER;
 
 use super::moving::importing_height;
+use super::stale::{self, Rank, Stale};
 use super::{Plan, Restorer, Source, highest_block, is_game};
-use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
+use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS, union};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target};
-use crate::data_dir::layout::{self, NIGHTS, PRIVACY_UNKNOWN, RECOVERED_NIGHTS, Rule};
-use crate::journal::{self, Aside, Loss, Origin, tips};
+use crate::data_dir::layout::{self, NIGHTS, PRIVACY_UNKNOWN, RECOVERED_NIGHTS, Rule, STALE_FILES};
+use crate::journal::{self, Aside, Loss, Origin, Scanner, Tip, tips};
 use crate::{history, idempotency_log};
 
 /// The number of backups in a target whose attachments a start reads. Each costs a bucket a request.
@@ -24,9 +25,6 @@ const QUICK_SEARCH: usize = 4;
 
 /// The chain of backups from which the journal is restored, with its target.
 type Basis<'a> = (&'a dyn Target, &'a [Backup]);
-
-/// The height and the creation time of a backup.
-type Rank = (Height, u64);
 
 /// The files to restore.
 pub(super) struct Secrets {
@@ -36,6 +34,8 @@ pub(super) struct Secrets {
     pub(super) is_privacy_unknown: bool,
     /// Whether the restored blocks are newer than every copy of the other files.
     pub(super) are_files_stale: bool,
+    /// The new content of [`STALE_FILES`], or `None` to remove that file.
+    pub(super) stale: Option<Vec<u8>>,
 }
 
 /// The copies of the files outside the data directory.
@@ -47,8 +47,18 @@ struct Copies {
     /// The best copy from before a restore that lacked it.
     late: Option<Attachment>,
     age: Age,
-    /// Whether these, and the directory's own files, are older than the restored blocks.
-    are_stale: bool,
+    /// Whether anything shows the age of the directory's own files.
+    is_dated: bool,
+    /// The rank of the restored backup, or else the height of the journal.
+    blocks: Rank,
+    /// The rank of the newest files for these blocks, apart from `overdue`.
+    files: Rank,
+    /// The record of an earlier restore that lacked files.
+    stale: Option<Stale>,
+    /// Whether that record comes with `restored`, and not from the data directory.
+    is_inherited: bool,
+    /// The best of the copies that the earlier restore lacked, with its rank.
+    overdue: Option<(Rank, Attachment)>,
 }
 
 /// The age of the data directory's own files, compared with the backups.
@@ -101,25 +111,33 @@ impl Secrets {
             || has_survived && !has(PRIVACY_UNKNOWN)
             || copies.all.iter().any(is_certain);
 
-        let mut files = Vec::new();
+        let read = |(name, _)| fs::read(home.join(&name)).ok().map(|content| (name, content));
+        let old = Attachment(layout::attached().filter_map(read).collect());
+        let mut new = old.clone();
         for (name, rule) in layout::attached() {
-            if name == PRIVACY_UNKNOWN && is_privacy_known {
+            if name == STALE_FILES || name == PRIVACY_UNKNOWN && is_privacy_known {
                 continue;
             }
-            let own = fs::read(home.join(&name)).ok();
+            let own = old.get(&name);
             let late = match name.as_str() {
                 RECOVERED_NIGHTS if has_run_in_doubt => copies.late(NIGHTS),
                 // The restore that left the doubt had to guess the target. An empty record is `off`.
-                BACKUP_TARGET if has(PRIVACY_UNKNOWN) && own != Some(Vec::new()) => {
-                    copies.late(&name)
-                }
+                BACKUP_TARGET if has(PRIVACY_UNKNOWN) && own != Some(&[]) => copies.late(&name),
                 _ => None,
             };
-            let merged =
-                late.map(<[u8]>::to_vec).or_else(|| copies.merge(&name, rule, own.as_deref()));
-            files.extend(merged.filter(|new| Some(new) != own.as_ref()).map(|new| (name, new)));
+            let merged = late.map(<[u8]>::to_vec).or_else(|| copies.merge(&name, rule, own));
+            new.0.extend(merged.map(|content| (name, content)));
         }
-        Ok(Self { files, is_privacy_unknown: !is_privacy_known, are_files_stale: copies.are_stale })
+        let stale = copies.merge_overdue(&old, &mut new);
+        let files = layout::attached().filter_map(|(name, _)| new.0.remove_entry(&name));
+        Ok(Self {
+            files: files.filter(|(name, content)| old.0.get(name) != Some(content)).collect(),
+            is_privacy_unknown: !is_privacy_known,
+            are_files_stale: stale
+                .as_ref()
+                .is_some_and(|stale| stale.needs_warning(copies.blocks.0)),
+            stale: stale.as_ref().map(Stale::encode),
+        })
     }
 
     /// Returns whether the data directory has no usable network key, although a backup has one.
@@ -147,12 +165,14 @@ impl Copies {
         let home = restorer.data_dir.directory();
         let mut own = Height(0);
         let mut found = Vec::new();
+        let mut catalogs = Vec::new();
         for (index, target) in restorer.targets().into_iter().enumerate() {
             let catalog = Catalog::open_with_key(target, origin, Some(keypair), restorer.now)?;
             if index == 0 {
                 own = own_height(restorer, origin, catalog.height())?;
             }
             found.extend(attachments(&catalog, keypair, usize::MAX)?);
+            catalogs.push(catalog);
         }
         found.sort_by_key(|(rank, _)| Reverse(*rank));
         let is_behind = found.first().is_some_and(|((height, _), _)| *height > own);
@@ -160,17 +180,23 @@ impl Copies {
         let is_unknown = is_behind || own == Height(0) || home.join(PRIVACY_UNKNOWN).exists();
         let mut age = if is_unknown { Age::Unknown } else { Age::Current };
         let mut restored = None;
-        let mut are_stale = false;
+        // The directory's own files are newer than any backup of the same height.
+        let (mut files, mut blocks) = ((own, u64::MAX), (own, 0));
         if let Some((target, chain @ [.., last])) = basis {
             let of_chain = first_intact(target, chain.iter().rev(), keypair)?;
             // Another target may have the attachments that the end of this chain lacks.
             let other = found.iter().find(|(rank, _)| rank.0 <= last.newest).cloned();
+            let chain_files = of_chain.as_ref().map_or((Height(0), 0), |(rank, _)| *rank);
             let nearest = other.into_iter().chain(of_chain).max_by_key(|(rank, _)| rank.0);
-            are_stale = nearest.as_ref().map_or(own, |(rank, _)| own.max(rank.0)) < last.newest;
+            let tips = tips(Records::open(target, chain, keypair));
+            let is_fork =
+                own > Height(0) && Loss::of(&journal::directory(home), origin, tips)?.is_fork;
+            let newest = nearest.as_ref().map_or(files, |(rank, _)| files.max(*rank));
+            files = if is_fork { chain_files } else { newest };
+            blocks = (last.newest, last.created);
             if let Some(((height, _), attachment)) = nearest {
-                let blocks = tips(Records::open(target, chain, keypair));
                 let is_outdated = if own > Height(0) {
-                    height > own || Loss::of(&journal::directory(home), origin, blocks)?.is_fork
+                    height > own || is_fork
                 } else {
                     // An interrupted import leaves files without the blocks that would date them.
                     importing_height(restorer.data_dir).is_some_and(|imported| height > imported)
@@ -181,22 +207,72 @@ impl Copies {
                 restored = Some(attachment);
             }
         }
-        let all: Vec<_> = found.into_iter().map(|(_, files)| files).collect();
+        let is_dated = own > Height(0) || age == Age::Outdated;
+        let recorded = Stale::read(restorer.data_dir);
+        let is_inherited = age == Age::Outdated || !is_dated && recorded.is_none();
+        let stale = if is_inherited { restored.as_ref().and_then(Stale::of) } else { recorded };
+        let overdue = match (&stale, basis) {
+            (None, _) => None,
+            (Some(stale), Some((target, chain))) => find_overdue(
+                stale,
+                &catalogs,
+                tips(Records::open(target, chain, keypair)),
+                keypair,
+            )?,
+            (Some(stale), None) => {
+                let journal = Scanner::open(&journal::directory(home), origin)?;
+                find_overdue(stale, &catalogs, tips(journal), keypair)?
+            }
+        };
+        let mut all: Vec<_> = found.into_iter().map(|(_, files)| files).collect();
+        all.extend(overdue.iter().map(|(_, files)| files.clone()));
         let is_in_doubt =
             home.join(PRIVACY_UNKNOWN).exists() || !all.first().is_none_or(is_certain);
         let late = all.iter().find(|copy| is_in_doubt && is_certain(copy)).cloned();
-        Ok(Self { all, restored, late, age, are_stale })
+        Ok(Self { all, restored, late, age, is_dated, blocks, files, stale, is_inherited, overdue })
+    }
+
+    /// Adds the overdue copy to the `new` files, which replace the `old` ones. Returns their record
+    /// if a copy is still missing.
+    fn merge_overdue(&mut self, old: &Attachment, new: &mut Attachment) -> Option<Stale> {
+        let mut earlier = self.stale.take();
+        if let Some(stale) = &mut earlier {
+            let overdue = self.overdue.as_ref().map(|(_, copy)| copy);
+            let unchanged = stale.unchanged(if self.is_inherited { new } else { old }, overdue);
+            if let Some((rank, copy)) = &self.overdue {
+                stale.merge(new, &unchanged, copy);
+                stale.files = *rank;
+            }
+            stale.record(new, &unchanged);
+            // The game has not continued from these files, so they only fall further behind.
+            if self.files < self.blocks && !stale.has_started && self.files.0 <= stale.blocks.0 {
+                stale.blocks = stale.blocks.max(self.blocks);
+                return earlier.filter(|it| it.files < it.blocks);
+            }
+        }
+        if self.files >= self.blocks {
+            return earlier.filter(|it| it.files < it.blocks);
+        }
+        // Settings of unknown age could be newer, and stricter, than those of any backup.
+        let is_older = |(name, rule): &(String, Rule)| {
+            let is_restored = |own| self.restored.iter().any(|copy| copy.get(name) == Some(own));
+            self.is_dated || *rule == Rule::WithBlocks || old.get(name).is_none_or(is_restored)
+        };
+        let older: BTreeSet<_> = stale::replaceable().filter(is_older).map(|it| it.0).collect();
+        let mut stale = Stale::new(self.files, self.blocks);
+        stale.record(new, &older);
+        Some(stale)
     }
 
     fn late(&self, name: &str) -> Option<&[u8]> {
-        self.late.as_ref()?.0.get(name).map(Vec::as_slice)
+        self.late.as_ref()?.get(name)
     }
 
     /// Returns the content for the file `name`, or `None` to leave it alone.
     fn merge(&self, name: &str, rule: Rule, own: Option<&[u8]>) -> Option<Vec<u8>> {
-        let mut all = self.all.iter().filter_map(|copy| copy.0.get(name).map(Vec::as_slice));
+        let mut all = self.all.iter().filter_map(|copy| copy.get(name));
         let best = self.restored.as_ref().or(self.all.first());
-        let best = best.and_then(|copy| copy.0.get(name).map(Vec::as_slice));
+        let best = best.and_then(|copy| copy.get(name));
         let chosen = match (rule, self.age) {
             (Rule::HighestKey, _) => {
                 // Of equal versions, the last one wins.
@@ -292,6 +368,35 @@ fn attachments(
     Ok(found)
 }
 
+/// Reads the highest attachment that `stale` lacks on the branch of `blocks`, with its rank.
+fn find_overdue(
+    stale: &Stale,
+    catalogs: &[Catalog<'_>],
+    blocks: impl Iterator<Item = Tip>,
+    keypair: &Keypair,
+) -> Result<Option<(Rank, Attachment)>, BackupError> {
+    let all = catalogs.iter().flat_map(|it| it.backups.iter().map(|backup| (it.target, backup)));
+    let mut candidates: Vec<_> =
+        all.filter(|(_, backup)| stale.lacks((backup.newest, backup.created))).collect();
+    let mut reached = Height(0);
+    for tip in blocks {
+        reached = tip.height;
+        candidates.retain(|(_, backup)| !backup.contradicts(tip));
+        if candidates.is_empty() || reached >= stale.blocks.0 {
+            break;
+        }
+    }
+    candidates.retain(|(_, backup)| backup.newest <= reached);
+    candidates.sort_by_key(|(_, backup)| Reverse((backup.newest, backup.created)));
+    for (target, backup) in candidates {
+        let found = first_intact(target, std::iter::once(backup), keypair)?;
+        if found.as_ref().is_some_and(|(_, copy)| !stale.is_shared_by(copy)) {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
 /// Reads the first intact attachment of `backups`, with the rank of its backup.
 fn first_intact<'a>(
     target: &dyn Target,
@@ -326,13 +431,4 @@ fn of_bot(restorer: &Restorer<'_>) -> Option<Attachment> {
 /// Returns the version of the newest key in an encoded list.
 fn version(keys: &[u8]) -> Option<u32> {
     Some(StoredKeys::decode(keys).ok()?.keys.first()?.version())
-}
-
-/// Returns the distinct lines of `files` in order, or `None` if there are none.
-fn union<'a>(files: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>> {
-    let mut seen = BTreeSet::new();
-    let lines = files.flat_map(|file| file.split(|byte| *byte == b'\n'));
-    let lines = lines.filter(|line| !line.is_empty() && seen.insert(*line));
-    let text: Vec<u8> = lines.flat_map(|line| [line, b"\n"].concat()).collect();
-    (!text.is_empty()).then_some(text)
 }

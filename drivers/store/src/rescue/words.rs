@@ -161,7 +161,8 @@ impl fmt::Display for Purpose {
             Self::ReplacePassphrase => "If the passphrase is forgotten, use the recovery phrase",
             Self::ReplaceIdentity => "Without a copy, replace it from the recovery phrase with",
             Self::FindFiles => {
-                "To get its keys, link and nights back, name the folder with the `.files`"
+                "To get its keys, link and nights back, name the folder with both the backups and \
+                 their `.files`"
             }
             Self::UsePrivateLink => "Or use any guest's copy of its last private link",
             Self::LeaveWrongGame => "If this is not the game that you want, restore yours",

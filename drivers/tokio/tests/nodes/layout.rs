@@ -208,6 +208,40 @@ async fn closed_night_returns_with_files_that_turn_up_after_a_start() {
     assert_eq!(first_night("new"), closed);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_that_turn_up_replace_the_options_only_before_a_start() {
+    let temporary = tempfile::tempdir().unwrap();
+    let at = |name: &str| temporary.path().join(name);
+    let [whole, part] = ["old/game-backups", "part"].map(|name| at(name).display().to_string());
+    let listen = free_place();
+    let host = async |name, buy_in| {
+        let hosting = ["host", "--no-qr", "--listen", &listen, "--web", "off", "--buy-in", buy_in];
+        let mut host = Terminal::start(temporary.path(), name, &hosting);
+        host.prints("Ctrl-C stops").await;
+        // Backups of one height are ordered by their time in seconds.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        host.types("quit").await;
+        assert!(host.process.wait().await.unwrap().success());
+    };
+    let back_up = || json(&at("old"), &["backup", "create", "--target", &part])["name"].clone();
+    host("old", "100").await;
+    back_up();
+    host("old", "5000").await;
+    fs::remove_file(at("part").join(back_up().as_str().unwrap()).with_extension("files")).unwrap();
+
+    for (name, expected) in [("patient", "--buy-in=5000"), ("hasty", "--buy-in=100")] {
+        fs::create_dir(at(name)).unwrap();
+        fs::copy(at("old/identity"), at(name).join("identity")).unwrap();
+        answer(&at(name), &["game", "restore", "--target", &part]);
+        if name == "hasty" {
+            host(name, "100").await;
+        }
+        answer(&at(name), &["game", "restore", "--target", &whole]);
+        let options = fs::read_to_string(at(name).join("host-options")).unwrap();
+        assert!(options.contains(expected), "{name}: {options}");
+    }
+}
+
 fn with_passphrase(home: &Path, arguments: &[&str]) -> Value {
     json_of(command(home, arguments).env("BITCRAPS_PASSPHRASE", "four walls of the old cellar"))
 }

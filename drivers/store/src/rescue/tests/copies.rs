@@ -13,6 +13,8 @@ use crate::backup::{
 use crate::data_dir::DataDir;
 use crate::rescue::{Restorer, Staging};
 
+mod overdue;
+
 const CHANGING: [&str; 5] = ["nights", "group-terms", "timeline", "peers", "remove-dealers"];
 
 impl Game {

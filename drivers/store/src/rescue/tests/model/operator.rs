@@ -284,6 +284,19 @@ fn advice_leads_on_from_each_step_of_a_killed_set_aside() {
     assert!((0..40).take_while(is_killed).count() > 5);
 }
 
+#[test]
+fn files_that_turn_up_after_their_blocks_replace_older_ones() {
+    let without_files = vec![Event::OmitFiles { keeps_old_disk: false }, Event::Delete("")];
+    for (is_private, first) in [(false, without_files), (false, vec![]), (true, vec![])] {
+        let last = vec![Event::Switch, Event::OmitFiles { keeps_old_disk: true }];
+        let weeks =
+            [first, vec![Event::Move], last].map(|events| (events, Night::default())).into();
+        let reached = Sequence { is_private, weeks }.assert_passes();
+        assert!(reached.contains("game taken back"));
+        assert!(reached.contains("missing .files, found again"));
+    }
+}
+
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
 fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
     let sequence = Sequence { is_private: true, weeks };

@@ -1,0 +1,210 @@
+//! The `.files` that turn up after a restore has used their blocks.
+
+use super::*;
+use crate::files::quota::{CHANGES, FREE};
+use crate::rescue::Restored;
+use crate::rescue::tests::guide;
+
+const SETTINGS: [&str; 3] = ["group-terms", "peers", "game-backups.other"];
+
+/// A data directory from block 5, whose backups at blocks 7 and 9 lack their `.files`.
+struct OldCopy {
+    game: Game,
+    backups: [Backup; 2],
+}
+
+impl OldCopy {
+    fn new() -> Self {
+        let mut game = Game::at_height(5);
+        let journal = game.machine.journal();
+        let old = contents(&journal);
+        let close_night = |game: &Game, height| {
+            game.put(&SETTINGS, &format!("{height}"));
+            game.put(&["nights"], &format!("{height}"));
+            game.put(&["key-copies", "group-link"], &format!("header\nann\n{height}\n"));
+        };
+        let backups = [7, 9].map(|height| {
+            game.play_to(height);
+            close_night(&game, height);
+            let backup = game.back_up();
+            let path = game.attachment(&backup);
+            fs::rename(&path, path.with_extension("lost")).unwrap();
+            backup
+        });
+        fs::remove_dir_all(&journal).unwrap();
+        fs::create_dir(&journal).unwrap();
+        old.iter().for_each(|(name, bytes)| fs::write(journal.join(name), bytes).unwrap());
+        close_night(&game, 5);
+        Self { game, backups }
+    }
+
+    fn restored() -> Self {
+        let copy = Self::new();
+        assert!(copy.restore().are_files_stale);
+        assert_eq!((copy.game.height(), copy.texts()), (9, "5 5 5 5".into()));
+        copy
+    }
+
+    fn find_files(&self, height: u64) {
+        let backup = self.backups.iter().find(|backup| backup.newest.0 == height).unwrap();
+        let path = self.game.attachment(backup);
+        fs::rename(path.with_extension("lost"), path).unwrap();
+    }
+
+    fn restore(&self) -> Restored {
+        self.try_restore(false).unwrap()
+    }
+
+    fn try_restore(&self, dry_run: bool) -> Option<Restored> {
+        let Machine { genesis, keypair, .. } = &self.game.machine;
+        self.game.restorer().restore(genesis, keypair, None, dry_run).ok()
+    }
+
+    /// Returns the contents of `nights` and the [`SETTINGS`].
+    fn texts(&self) -> String {
+        let settings = SETTINGS.map(|name| self.game.text(name));
+        format!("{} {}", self.game.text("nights"), settings.join(" "))
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.game.machine.data_dir.directory().join(name).exists()
+    }
+}
+
+#[test]
+fn each_newer_copy_replaces_the_files_but_keeps_edits() {
+    let copy = OldCopy::restored();
+    copy.game.put(&["peers"], "edited");
+    copy.game.put(&["game-backups.other"], "");
+    copy.game.put(&["key-copies"], "header\n5\n");
+    assert!(copy.restore().are_files_stale);
+    copy.find_files(7);
+    assert!(copy.restore().are_files_stale);
+    assert_eq!(copy.texts(), "7 7 edited ");
+    copy.find_files(9);
+    let planned = copy.try_restore(true).unwrap().files;
+    assert_eq!(copy.texts(), "7 7 edited ");
+    let restored = copy.restore();
+    assert_eq!((restored.files, restored.are_files_stale), (planned, false));
+    assert_eq!(copy.texts(), "9 9 edited ");
+    assert_eq!(copy.game.text("key-copies"), "header\n5\n7\n9\n");
+    assert!(!copy.has("stale-files"));
+}
+
+#[test]
+fn game_that_has_continued_keeps_its_settings_and_recovers_its_nights() {
+    let mut copy = OldCopy::restored();
+    copy.game.play_to(12);
+    copy.game.put(&["nights"], "12");
+    copy.game.back_up();
+    assert!(!copy.restore().are_files_stale);
+    copy.find_files(9);
+    copy.restore();
+    assert_eq!(copy.texts(), "12 5 5 5");
+    assert_eq!(copy.game.text("nights.recovered"), "9");
+    for name in ["key-copies", "group-link"] {
+        assert_eq!(copy.game.text(name), "header\nann\n5\n9\n");
+    }
+}
+
+#[test]
+fn later_files_of_the_same_height_are_used() {
+    let mut copy = OldCopy::restored();
+    copy.find_files(9);
+    copy.restore();
+    copy.game.put(&["key-copies.off"], "");
+    let last = copy.game.back_up();
+    let path = copy.game.attachment(&last);
+    fs::rename(&path, path.with_extension("lost")).unwrap();
+
+    let home = scratch();
+    let new = DataDir::new(home.path());
+    let Machine { genesis, keypair, .. } = &copy.game.machine;
+    let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
+    let is_stale = || restorer.restore(genesis, keypair, None, false).unwrap().are_files_stale;
+    assert!(is_stale());
+    fs::rename(path.with_extension("lost"), path).unwrap();
+    assert!(!is_stale() && home.path().join("key-copies.off").exists());
+}
+
+#[test]
+fn backup_of_the_stale_files_does_not_hide_the_overdue_ones() {
+    let mut copy = OldCopy::restored();
+    copy.game.back_up_fully();
+    assert!(copy.restore().are_files_stale);
+    copy.find_files(9);
+
+    let home = scratch();
+    let new = DataDir::new(home.path());
+    let Machine { genesis, keypair, .. } = &copy.game.machine;
+    let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
+    restorer.restore(genesis, keypair, None, false).unwrap();
+    assert_eq!(new.read("nights").unwrap().unwrap(), "9");
+
+    copy.restore();
+    assert_eq!(copy.texts(), "9 9 9 9");
+}
+
+#[test]
+fn copy_of_another_branch_replaces_nothing() {
+    let mut copy = OldCopy::new();
+    let journal = copy.game.machine.journal();
+    let aside = journal.with_file_name("aside");
+    fs::rename(&journal, &aside).unwrap();
+    copy.game.play_to(8);
+    copy.game.put(&["nights"], "abandoned");
+    let abandoned = copy.game.back_up_fully();
+    let path = copy.game.attachment(&abandoned);
+    fs::rename(&path, path.with_extension("lost")).unwrap();
+    copy.game.put(&["nights"], "5");
+    fs::remove_dir_all(&journal).unwrap();
+    fs::rename(aside, journal).unwrap();
+    copy.restore();
+
+    fs::rename(path.with_extension("lost"), path).unwrap();
+    assert!(copy.restore().are_files_stale);
+    assert_eq!(copy.texts(), "5 5 5 5");
+}
+
+#[test]
+fn repetition_completes_a_restore_that_is_killed_at_any_step() {
+    let is_killed = |changes: &usize| {
+        let copy = OldCopy::new();
+        let kills = [None, Some(7), Some(9)].map(|found| {
+            found.into_iter().for_each(|height| copy.find_files(height));
+            CHANGES.set(Some(*changes));
+            let is_killed = copy.try_restore(false).is_none();
+            CHANGES.set(Some(usize::MAX));
+            FREE.set(usize::MAX);
+            copy.restore();
+            is_killed
+        });
+        assert_eq!(copy.texts(), "9 9 9 9", "after {changes} changes");
+        assert!(!copy.has("stale-files") && !copy.has("nights.recovered"));
+        kills.contains(&true)
+    };
+    assert!((0..).take_while(is_killed).count() > 5);
+}
+
+#[test]
+fn backup_restore_warns_until_it_finds_the_files() {
+    let copy = OldCopy::restored();
+    let Game { machine: Machine { data_dir, genesis, keypair, .. }, target, now, .. } = &copy.game;
+    let warns = || {
+        let basis = Some((target as &dyn Target, &copy.backups[..]));
+        copy.game.restorer().restore_secrets(genesis, keypair, None, basis, false).unwrap();
+        let notice = guide(data_dir, *now).after_replacement(keypair, target).unwrap();
+        notice.warnings.iter().any(|it| it.to_string().contains("came without their `.files`"))
+    };
+    assert!(warns());
+    copy.find_files(9);
+    assert!(!warns());
+    assert_eq!(copy.texts(), "9 9 9 9");
+}
+
+#[test]
+fn record_has_the_documented_format() {
+    let copy = OldCopy::restored();
+    let golden = include_str!("stale-files-1.golden");
+    assert_eq!(copy.game.text("stale-files"), golden);
+}
