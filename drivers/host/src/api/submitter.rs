@@ -32,8 +32,8 @@ use crate::sys::sync::{Mutex, StdArc, lock};
 const QUEUE: usize = 512;
 /// How often an idle thread stores the outcomes of keyed transactions.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a request with an old key waits for a recent block. After a break, an idle network needs
-/// about 20 s for one.
+/// How long a request with an old key waits for a recent block under `strict_idempotency`. After a
+/// break, an idle network needs about 20 s for one.
 const BLOCK_TIME_WAIT: Duration = Duration::from_secs(30);
 
 /// The submission queue of one node. Dropping it stops its thread.

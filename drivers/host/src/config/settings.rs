@@ -368,6 +368,14 @@ settings! {
          auto, the newest that the founders support]"
     );
 
+    /// Whether an idempotency key expires only once block time agrees with the clock.
+    strict_idempotency: bool = text(OFF, parse::switch),
+    Flag::new("on|off").help(
+        "Expire an idempotency key only after 24 hours of block time too, which protects retries \
+         after a restart with a wrong clock. For programs that never reuse a key [env: \
+         BITCRAPS_STRICT_IDEMPOTENCY=] [default: off]"
+    );
+
     /// The maximum number of open tables that this node's player may own; `None` for the chain's
     /// limit.
     max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX)),

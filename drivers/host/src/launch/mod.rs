@@ -87,6 +87,7 @@ impl Launched {
         if config.isolated.value {
             host.handle().isolate();
         }
+        host.handle().set_strict_idempotency(config.strict_idempotency.value);
         if let Err(error) = bitcraps_store::rescue::keep_settings(&home) {
             tracing::warn!(%error, "another restore may replace the settings; check the disk");
         }

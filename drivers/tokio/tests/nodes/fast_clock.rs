@@ -1,15 +1,14 @@
 //! A host whose clock was once a month fast: nights and links still end in real time. So do
 //! idempotency keys after a break. The tests need `faketime`.
 
-use std::fs;
-use std::time::{Duration, Instant};
+mod idempotency;
 
-use bitcraps_host::api::{GameInvitationView, GameView, OperationRequest, TransactionState};
+use std::fs;
+
+use bitcraps_host::api::{GameInvitationView, GameView};
 use bitcraps_host::clock::unix_ms;
-use bitcraps_tokio::api_client::ClientError;
 use jiff::Timestamp;
 use tempfile::TempDir;
-use tokio::time::{sleep, timeout};
 
 use crate::cli::command;
 use crate::cluster::{free_place, until};
@@ -47,11 +46,11 @@ impl Laptop {
         let home = self.directory.path().join("host");
         let mut command = command(&home, arguments);
         command
-            .args(["--listen", &self.listen, "--web", "off"])
+            .args(["--listen", &self.listen, "--web", "off", "--lan", "off", "--log", "warn"])
             .env("LD_PRELOAD", String::from_utf8(library.stdout).unwrap().trim())
             .env("FAKETIME_TIMESTAMP_FILE", self.directory.path().join("clock"))
             .envs(["FAKETIME_CACHE_DURATION", "DONT_FAKE_MONOTONIC"].map(|name| (name, "1")));
-        Terminal::spawn("host", home, command)
+        Terminal::attach("host", home, command)
     }
 
     async fn host(&self, hours: u64, expected: &str) -> Terminal {
@@ -118,59 +117,6 @@ async fn a_new_night_begins_after_a_real_week() {
     assert!(is_shown(since_ms) || is_shown(unix_ms()), "{shown}");
     stop(host).await;
     laptop.host(WEEK + 13, "night 3 begins").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_weekly_script_can_reuse_its_idempotency_key() {
-    let [Some(laptop), Some(full), Some(light)] = [(); 3].map(|()| Laptop::new()) else { return };
-    let host = laptop.host(0, "night 1 begins").await;
-    let (ticket, payee) = (ticket(&host).await, host.client.status().await.unwrap().address);
-    let join = ["join", &ticket, "--peers", &laptop.listen, "--name"];
-    let guests = |hours| {
-        let ben = light.start(hours, &[&join[..], &["ben", "--light"]].concat());
-        [full.start(hours, &[&join[..], &["anna"]].concat()), ben]
-    };
-    // A key that has not expired is refused for another amount.
-    let pay = async |node: &Terminal, amount, retries| {
-        until("the node runs", async || node.client.status().await.ok()).await;
-        let client = node.client.with_idempotency_key(Some("weekly".parse().unwrap()));
-        let transfer = OperationRequest::Transfer { to: payee.clone(), amount };
-        let view = client.with_retries(retries).execute(transfer, |_| {}).await?;
-        assert!(matches!(view.state, TransactionState::Final { .. }), "{view:?}");
-        Ok::<_, ClientError>(())
-    };
-    for guest in guests(0) {
-        guest.prints("your name is").await;
-        pay(&guest, 5, 3).await.unwrap();
-        stop(guest).await;
-    }
-    pay(&host, 5, 0).await.unwrap();
-    stop(host).await;
-
-    // Without the host, a guest cannot tell a week from a wrong clock. Its client waits for 40 s.
-    let (anna, began) = (full.start(WEEK, &["node"]), Instant::now());
-    let (first, duplicate) = tokio::join!(pay(&anna, 5, 0), pay(&anna, 5, 0));
-    for error in [first, duplicate].map(Result::unwrap_err) {
-        assert!(error.to_string().contains("cannot tell whether"), "{error}");
-    }
-    assert!(began.elapsed().as_secs() >= 30);
-
-    let keep_cancelling = async {
-        loop {
-            let pause = Duration::from_secs(1);
-            let _ = tokio::join!(timeout(pause, anna.client.cancel()), sleep(pause));
-        }
-    };
-    let error = tokio::select! {
-        result = pay(&anna, 5, 3) => result.unwrap_err(),
-        never = keep_cancelling => never,
-    };
-    assert!(error.to_string().contains("cancelled while it waited"), "{error}");
-    stop(anna).await;
-
-    // Unlike `host`, `node` does not bring block time up to date first.
-    let (host, guests) = (laptop.start(WEEK, &["node"]), guests(WEEK));
-    tokio::try_join!(pay(&host, 6, 0), pay(&guests[0], 6, 3), pay(&guests[1], 6, 3)).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

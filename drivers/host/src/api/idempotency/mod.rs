@@ -42,6 +42,9 @@ pub(super) struct Deduplicator {
     handle: Handle,
     hub: StdArc<Hub>,
     is_light: bool,
+    /// Whether a key needs block time to expire. Otherwise the clock suffices, so that a script can
+    /// reuse its key during an outage, and whatever the validators' clocks show.
+    is_strict: bool,
     path: PathBuf,
     /// Opened on first use.
     store: Option<Store>,
@@ -91,6 +94,7 @@ impl Deduplicator {
         let continued = if was_reset(data_dir) { Height(0) } else { handle.status().height };
         let (watched, compact_at) = (BTreeMap::new(), clock.0);
         Self {
+            is_strict: handle.has_strict_idempotency(),
             handle,
             hub,
             is_light,
@@ -185,9 +189,10 @@ impl Deduplicator {
         let (before, before_ms) = std::mem::replace(&mut self.clock, (now, now_ms));
         let elapsed_ms = u64::try_from((now - before).as_millis()).unwrap_or(u64::MAX);
         let step_ms = now_ms.saturating_sub(before_ms).saturating_sub(elapsed_ms);
+        let is_strict = self.is_strict;
         if step_ms >= MIN_STEP_MS
             && let Ok(store) = self.store()
-            && let Err(error) = store.skip_time(step_ms, now_ms)
+            && let Err(error) = store.skip_time(step_ms, now_ms, is_strict)
         {
             tracing::warn!(%error, "cannot store the ages of idempotency keys; check the disk");
         }
@@ -216,7 +221,9 @@ impl Deduplicator {
         let (now_ms, block_ms) = (self.clock.1, self.block_ms());
         let Ok(store) = self.store() else { return false };
         store.expire(now_ms, block_ms);
-        store.awaits_block_time(key, now_ms, block_ms) && !self.watched.contains_key(key)
+        store.awaits_block_time(key, now_ms, block_ms)
+            && self.is_strict
+            && !self.watched.contains_key(key)
     }
 
     /// Returns block time. That of a sole validator follows its clock, so no block is needed.
@@ -238,6 +245,9 @@ impl Deduplicator {
         }
         let store = self.store().map_err(|error| error.uncertain(None))?;
         let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
+        if !self.is_strict && record.is_old(self.clock.1) {
+            return Ok(Lookup::Free);
+        }
         let id = record.id;
         if record.fingerprint != request.fingerprint {
             // A full node keeps no key of a refused request.
@@ -354,9 +364,16 @@ impl Deduplicator {
                 break (signed, after);
             }
         };
+        let (now_ms, block_ms) = (unix_ms(), self.block_ms());
+        if !self.is_strict && self.store()?.awaits_block_time(&request.key, now_ms, block_ms) {
+            tracing::warn!(
+                "an idempotency key has expired by this computer's clock alone. If that clock is \
+                 wrong, a retry pays twice; to prevent that, set strict_idempotency = \"on\""
+            );
+        }
         let record = Record {
             fingerprint: request.fingerprint,
-            created_ms: unix_ms().max(self.handle.status().time.as_millis()),
+            created_ms: if self.is_strict { now_ms.max(block_ms) } else { now_ms },
             id: signed.id(),
             invitation: prepared.invitation.map(Box::new),
             state: State::Signed { transaction: Box::new(signed.clone()), after, doubt: None },

@@ -43,12 +43,14 @@ pub(super) struct Store {
     has_excess: bool,
     /// The refusals of earlier runs, which have not changed since.
     old_refusals: BTreeSet<TransactionId>,
+    /// The transactions of earlier runs.
+    inherited: BTreeSet<TransactionId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) fingerprint: Hash,
-    /// The later of the clock and block time at the signing, plus the clock's jumps since.
+    /// The clock at the signing, plus its jumps since. With `strict_idempotency`, at least block time.
     pub(super) created_ms: u64,
     pub(super) id: TransactionId,
     pub(super) invitation: Option<Box<InvitationView>>,
@@ -101,6 +103,11 @@ impl Record {
         }
     }
 
+    /// Whether it has expired by a clock that shows `now_ms`.
+    pub(super) const fn is_old(&self, now_ms: u64) -> bool {
+        now_ms.saturating_sub(self.created_ms) > RETENTION_MS
+    }
+
     pub(super) const fn was_refused(&self) -> bool {
         matches!(self.state, State::Signed { doubt: Some(Doubt::Refused), .. })
     }
@@ -143,6 +150,7 @@ impl Store {
             swept_ms: (0, 0),
             has_excess: false,
             old_refusals: BTreeSet::new(),
+            inherited: BTreeSet::new(),
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -183,6 +191,7 @@ impl Store {
         }
         let refused = store.iter().filter(|(_, record)| record.was_refused());
         store.old_refusals = refused.map(|(_, record)| record.id).collect();
+        store.inherited = store.iter().map(|(_, record)| record.id).collect();
         Ok(store)
     }
 
@@ -246,7 +255,7 @@ impl Store {
     /// Returns whether `key` is old by the clock, and block time is too far behind to confirm that.
     pub(super) fn awaits_block_time(&self, key: &ScopedKey, now_ms: u64, block_ms: u64) -> bool {
         now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS
-            && self.get(key).is_some_and(|it| now_ms.saturating_sub(it.created_ms) > RETENTION_MS)
+            && self.get(key).is_some_and(|it| it.is_old(now_ms))
     }
 
     /// Expires keys, and rewrites the log if that makes it shorter.
@@ -259,12 +268,19 @@ impl Store {
         Ok(())
     }
 
-    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of every key.
-    pub(super) fn skip_time(&mut self, step_ms: u64, now_ms: u64) -> io::Result<()> {
+    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of the keys. Unless
+    /// `is_strict`, those of earlier runs age: a clock without a battery catches up after the start.
+    pub(super) fn skip_time(
+        &mut self,
+        step_ms: u64,
+        now_ms: u64,
+        is_strict: bool,
+    ) -> io::Result<()> {
         if self.scopes.is_empty() {
             return Ok(());
         }
-        for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
+        let records = self.scopes.values_mut().flat_map(BTreeMap::values_mut);
+        for record in records.filter(|it| is_strict || !self.inherited.contains(&it.id)) {
             record.created_ms += step_ms.min(now_ms.saturating_sub(record.created_ms));
         }
         self.log = None;
@@ -453,10 +469,22 @@ mod tests {
         };
         let (soon, late) = (SWEEP_INTERVAL_MS, 2 * RETENTION_MS);
         assert!(survives(late, soon) && survives(soon, late) && !survives(late, late));
-        store.skip_time(late - soon, late).unwrap();
+        store.skip_time(late - soon, late, false).unwrap();
         assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
         store.compact(2 * late, 2 * late).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
+    }
+
+    #[test]
+    fn jump_ages_the_keys_of_earlier_runs_unless_strict() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
+        Store::open(&path).unwrap().commit(vec![change(None, 0, State::Cancelled)]).unwrap();
+        for is_strict in [false, true] {
+            let mut store = Store::open(&path).unwrap();
+            store.skip_time(late, late, is_strict).unwrap();
+            assert_eq!(store.iter().next().unwrap().1.is_old(late), !is_strict);
+        }
     }
 
     #[test]
