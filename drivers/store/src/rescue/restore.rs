@@ -122,8 +122,9 @@ impl Guide<'_> {
 
     fn stale_files_warning(&self) -> Message {
         let cause = "the restored blocks came without their `.files`, so the game's closed nights, \
-                     link, keys and settings may be outdated. Settings can be restored only before \
-                     you start the game.";
+                     link, keys and settings may be outdated. If you have no later `.files`, the \
+                     game can start as it is. Otherwise, settings can be restored only before you \
+                     start it.";
         Message::from(cause).and(self.shell.restore_step(Purpose::FindFiles, Argument::AnyTarget))
     }
 

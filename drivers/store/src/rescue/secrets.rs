@@ -208,7 +208,13 @@ impl Copies {
             }
         }
         let is_dated = own > Height(0) || age == Age::Outdated;
-        let recorded = Stale::read(restorer.data_dir);
+        let mut recorded = Stale::read(restorer.data_dir);
+        // A restore that was killed before it wrote its blocks may be repeated with other ones.
+        if let Some(stale) = recorded.as_mut().filter(|it| !is_dated && !it.has_started)
+            && basis.is_some()
+        {
+            stale.blocks = blocks;
+        }
         let is_inherited = age == Age::Outdated || !is_dated && recorded.is_none();
         let stale = if is_inherited { restored.as_ref().and_then(Stale::of) } else { recorded };
         let overdue = match (&stale, basis) {

@@ -71,9 +71,11 @@ impl Stale {
         !self.has_started && self.lacks((height, u64::MAX))
     }
 
-    /// Returns whether `copy` is only a later backup of the stale files.
+    /// Returns whether `copy` is only a later backup of the stale files. A game that has played on
+    /// from an earlier restore has newer files, although it keeps that restore's record.
     pub(super) fn is_shared_by(&self, copy: &Attachment) -> bool {
-        Self::of(copy).is_some_and(|its| its.blocks > self.files)
+        let has_played_on = |its: &Self| its.has_started && its.blocks < self.blocks;
+        Self::of(copy).is_some_and(|its| its.blocks > self.files && !has_played_on(&its))
     }
 
     /// Returns the names of the `current` files that a newer copy may replace. A file that equals

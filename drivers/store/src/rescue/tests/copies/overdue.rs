@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::files::quota::{CHANGES, FREE};
-use crate::rescue::Restored;
 use crate::rescue::tests::guide;
+use crate::rescue::{Restored, keep_settings};
 
 const SETTINGS: [&str; 3] = ["group-terms", "peers", "game-backups.other"];
 
@@ -143,6 +143,65 @@ fn backup_of_the_stale_files_does_not_hide_the_overdue_ones() {
 
     copy.restore();
     assert_eq!(copy.texts(), "9 9 9 9");
+}
+
+#[test]
+fn record_of_an_earlier_restore_does_not_hide_later_files() {
+    let mut copy = OldCopy::restored();
+    keep_settings(&copy.game.machine.data_dir).unwrap();
+    copy.game.play_to(12);
+    copy.game.put(&["nights", "group-terms"], "12");
+    let last = copy.game.back_up_fully();
+    let path = copy.game.attachment(&last);
+    fs::rename(&path, path.with_extension("lost")).unwrap();
+    copy.find_files(7);
+
+    let home = scratch();
+    let new = DataDir::new(home.path());
+    let Machine { genesis, keypair, .. } = &copy.game.machine;
+    let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
+    let is_stale = || restorer.restore(genesis, keypair, None, false).unwrap().are_files_stale;
+    let text = |name| new.read(name).unwrap().unwrap();
+    assert!(is_stale());
+    fs::rename(path.with_extension("lost"), path).unwrap();
+    assert!(!is_stale());
+    assert_eq!(["nights", "group-terms"].map(text), ["12"; 2]);
+
+    copy.find_files(9);
+    assert!(restorer.restore(genesis, keypair, None, false).unwrap().files.is_empty());
+}
+
+#[test]
+fn killed_restore_can_be_repeated_with_later_backups() {
+    let is_killed = |changes: &usize| {
+        let mut game = Game::at_height(3);
+        let back_up = |game: &mut Game, height| {
+            game.play_to(height);
+            game.put(&["nights"], &format!("{height}"));
+            game.back_up()
+        };
+        back_up(&mut game, 5);
+        let bare = back_up(&mut game, 7);
+        let path = game.attachment(&bare);
+        fs::rename(&path, path.with_extension("lost")).unwrap();
+
+        let home = scratch();
+        let new = DataDir::new(home.path());
+        let restore = |game: &Game| {
+            let Machine { genesis, keypair, .. } = &game.machine;
+            Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false)
+        };
+        CHANGES.set(Some(*changes));
+        let is_killed = restore(&game).is_err();
+        CHANGES.set(Some(usize::MAX));
+        FREE.set(usize::MAX);
+        fs::rename(path.with_extension("lost"), path).unwrap();
+        back_up(&mut game, 9);
+        assert!(!restore(&game).unwrap().are_files_stale);
+        assert_eq!(new.read("nights").unwrap().unwrap(), "9", "after {changes} changes");
+        is_killed
+    };
+    assert!((0..).take_while(is_killed).count() > 5);
 }
 
 #[test]
