@@ -207,10 +207,12 @@ impl Director {
     pub(super) fn recover(&mut self, lost: &Self) {
         self.season_bettors.extend(lost.season_bettors.iter().cloned());
         for night in lost.results() {
+            // A restore can reopen tonight's table, but not that of an earlier night.
+            let is_earlier = night.started_ms != self.tonight.results.started_ms;
             let mut own = self.earlier.iter_mut().chain(Some(&mut self.tonight.results));
             if let Some(own) = own.find(|own| own.started_ms == night.started_ms) {
                 own.bettors.extend(night.bettors.iter().cloned());
-                if own.closed.is_some() && night.closed.is_some() {
+                if (is_earlier || own.closed.is_some()) && night.closed.is_some() {
                     own.closed.clone_from(&night.closed);
                     own.contenders.clone_from(&night.contenders);
                     own.received.clone_from(&night.received);

@@ -317,6 +317,22 @@ fn closed_night_keeps_its_players_and_the_next_one_counts_from_its_own_start() {
 }
 
 #[test]
+fn recovered_results_close_an_earlier_night_but_not_an_open_table() {
+    let (mut lost, mut restored) = (Night::with_goal(2), Night::with_goal(2));
+    lost.roll(false);
+    lost.roll(true);
+    let closed = lost.director.state(&lost.scene).results;
+    assert!(closed.closed.is_some());
+    restored.director.recover(&lost.director);
+    assert!(!restored.director.is_closed());
+
+    restored.scene.started_ms += 1;
+    restored.tick();
+    restored.director.recover(&lost.director);
+    assert_eq!(restored.director.results().next(), Some(&closed));
+}
+
+#[test]
 fn turning_breaks_off_ends_and_refuses_breaks_but_not_rests() {
     let mut night = Night::new(Settings::default());
     assert_eq!(night.ask_for_break("anna"), [Action::Pause]);
