@@ -91,6 +91,7 @@ impl Running {
         let handle = launched.host.handle();
         let transports = Transports::start(executor, config, &launched, &handle)?;
         launched.open_audit_log(&handle, config, transports.listens_on)?;
+        launched.keep_settings();
         handle.note_start(began.elapsed());
         let Launched { host, home: data_dir, address, voted_without_journal, .. } = launched;
         let exit = ExitWatcher::of(host);

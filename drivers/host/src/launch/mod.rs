@@ -88,9 +88,6 @@ impl Launched {
             host.handle().isolate();
         }
         host.handle().set_strict_idempotency(config.strict_idempotency.value);
-        if let Err(error) = bitcraps_store::rescue::keep_settings(&home) {
-            tracing::warn!(%error, "another restore may replace the settings; check the disk");
-        }
         log_notices(&host.handle(), address);
         let (auditor, waiting) = Auditor::new();
         Ok(Self {
@@ -134,6 +131,13 @@ impl Launched {
         }
         audit::spawn(writer, handle, (&self.auditor, waiting));
         Ok(())
+    }
+
+    /// Keeps another restore from replacing the settings. Call it once the start can no longer fail.
+    pub fn keep_settings(&self) {
+        if let Err(error) = bitcraps_store::rescue::keep_settings(&self.home) {
+            tracing::warn!(%error, "another restore may replace the settings; check the disk");
+        }
     }
 }
 

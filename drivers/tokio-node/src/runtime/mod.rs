@@ -199,6 +199,7 @@ impl Running {
         if let Err(error) = launched.open_audit_log(&handle, config, services.listens_on) {
             return abort_start(launched.host, error).await;
         }
+        launched.keep_settings();
         let Launched {
             host, home: data_dir, genesis, keypair, address, voted_without_journal, ..
         } = launched;

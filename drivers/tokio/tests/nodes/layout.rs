@@ -235,6 +235,14 @@ async fn files_that_turn_up_replace_the_options_only_before_a_start() {
         answer(&at(name), &["game", "restore", "--target", &part]);
         if name == "hasty" {
             host(name, "100").await;
+        } else {
+            // A start that fails does not count.
+            let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+            let listen = taken.local_addr().unwrap().to_string();
+            let hosting = ["host", "--listen", &listen, "--web", "off"];
+            let mut failed = Terminal::start(temporary.path(), name, &hosting);
+            failed.prints("in use").await;
+            assert_eq!(failed.process.wait().await.unwrap().code(), Some(2));
         }
         answer(&at(name), &["game", "restore", "--target", &whole]);
         let options = fs::read_to_string(at(name).join("host-options")).unwrap();
