@@ -371,8 +371,8 @@ settings! {
     /// Whether an idempotency key expires only once block time agrees with the clock.
     strict_idempotency: bool = text(OFF, parse::switch),
     Flag::new("on|off").help(
-        "Expire an idempotency key only after 24 hours of block time too, which protects retries \
-         after a restart with a wrong clock. For programs that never reuse a key [env: \
+        "Expire an idempotency key only after 24 hours of block time too, and never because the \
+         clock jumps while the node runs. For programs that never reuse a key [env: \
          BITCRAPS_STRICT_IDEMPOTENCY=] [default: off]"
     );
 

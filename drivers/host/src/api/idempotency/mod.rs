@@ -189,10 +189,12 @@ impl Deduplicator {
         let (before, before_ms) = std::mem::replace(&mut self.clock, (now, now_ms));
         let elapsed_ms = u64::try_from((now - before).as_millis()).unwrap_or(u64::MAX);
         let step_ms = now_ms.saturating_sub(before_ms).saturating_sub(elapsed_ms);
-        let is_strict = self.is_strict;
+        if let Some(store) = &mut self.store {
+            store.close_windows(now);
+        }
         if step_ms >= MIN_STEP_MS
             && let Ok(store) = self.store()
-            && let Err(error) = store.skip_time(step_ms, now_ms, is_strict)
+            && let Err(error) = store.skip_time(step_ms, now_ms)
         {
             tracing::warn!(%error, "cannot store the ages of idempotency keys; check the disk");
         }
@@ -243,9 +245,10 @@ impl Deduplicator {
             // Without the id, whose outcome a client would take for that of this request.
             return Err(error.with_effect(Effect::Unknown, None));
         }
+        let (is_strict, now_ms) = (self.is_strict, self.clock.1);
         let store = self.store().map_err(|error| error.uncertain(None))?;
         let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
-        if !self.is_strict && record.is_old(self.clock.1) {
+        if !is_strict && store.is_old(&request.key, now_ms) {
             return Ok(Lookup::Free);
         }
         let id = record.id;
@@ -368,9 +371,12 @@ impl Deduplicator {
         if !self.is_strict && self.store()?.awaits_block_time(&request.key, now_ms, block_ms) {
             tracing::warn!(
                 "an idempotency key has expired by this computer's clock alone. If that clock is \
-                 wrong, a retry pays twice; to prevent that, set strict_idempotency = \"on\""
+                 wrong, a retry pays twice. If your programs never reuse a key, set \
+                 strict_idempotency = \"on\""
             );
         }
+        let now = self.monotonic.now();
+        self.store()?.open_window(signed.id(), now, block_ms);
         let record = Record {
             fingerprint: request.fingerprint,
             created_ms: if self.is_strict { now_ms.max(block_ms) } else { now_ms },
@@ -486,7 +492,9 @@ impl Deduplicator {
     fn store(&mut self) -> Result<&mut Store, RequestError> {
         let store = match self.store.take() {
             Some(store) => store,
-            None => Store::open(&self.path).map_err(|error| self.unusable(&error))?,
+            None => Store::open(&self.path)
+                .map_err(|error| self.unusable(&error))?
+                .with_strictness(self.is_strict),
         };
         Ok(self.store.insert(store))
     }

@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{SignedTransaction, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
+use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use bitcraps_store::files;
 use bitcraps_store::idempotency_log::HEADER;
@@ -19,6 +21,9 @@ use crate::api::{InvitationView, hex, unhex};
 
 /// How long a key is kept after its transaction was signed.
 const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
+/// The running time after a signing in which the key survives any jump of the clock. It is short,
+/// because a week in a paused virtual machine looks like a jump, and a script may reuse its key then.
+const RETRY_WINDOW: Duration = Duration::from_secs(10 * 60);
 /// How often expired keys are removed while the store is in use.
 const SWEEP_INTERVAL_MS: u64 = 60_000;
 /// The age beyond which block time is outdated. On an idle network, it reaches about 20 s.
@@ -43,14 +48,17 @@ pub(super) struct Store {
     has_excess: bool,
     /// The refusals of earlier runs, which have not changed since.
     old_refusals: BTreeSet<TransactionId>,
-    /// The transactions of earlier runs.
-    inherited: BTreeSet<TransactionId>,
+    /// The transactions of the [`RETRY_WINDOW`], with the monotonic time and block time of signing.
+    recent: BTreeMap<TransactionId, (Time, u64)>,
+    /// The setting `strict_idempotency`.
+    is_strict: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) fingerprint: Hash,
-    /// The clock at the signing, plus its jumps since. With `strict_idempotency`, at least block time.
+    /// The clock at the signing, as corrected by [`Store::skip_time`]. With `strict_idempotency`, at
+    /// least block time.
     pub(super) created_ms: u64,
     pub(super) id: TransactionId,
     pub(super) invitation: Option<Box<InvitationView>>,
@@ -103,11 +111,6 @@ impl Record {
         }
     }
 
-    /// Whether it has expired by a clock that shows `now_ms`.
-    pub(super) const fn is_old(&self, now_ms: u64) -> bool {
-        now_ms.saturating_sub(self.created_ms) > RETENTION_MS
-    }
-
     pub(super) const fn was_refused(&self) -> bool {
         matches!(self.state, State::Signed { doubt: Some(Doubt::Refused), .. })
     }
@@ -150,7 +153,8 @@ impl Store {
             swept_ms: (0, 0),
             has_excess: false,
             old_refusals: BTreeSet::new(),
-            inherited: BTreeSet::new(),
+            recent: BTreeMap::new(),
+            is_strict: false,
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -191,8 +195,11 @@ impl Store {
         }
         let refused = store.iter().filter(|(_, record)| record.was_refused());
         store.old_refusals = refused.map(|(_, record)| record.id).collect();
-        store.inherited = store.iter().map(|(_, record)| record.id).collect();
         Ok(store)
+    }
+
+    pub(super) fn with_strictness(self, is_strict: bool) -> Self {
+        Self { is_strict, ..self }
     }
 
     /// Whether a transaction was ruled out, and has not been sent since. The file cannot show that:
@@ -233,8 +240,23 @@ impl Store {
         self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
     }
 
-    /// Removes the keys that are old by both the clock and block time. A clock that is more than
-    /// the retention behind a key says nothing about it.
+    /// Opens the retry window of a transaction that is signed at the monotonic time `now`.
+    pub(super) fn open_window(&mut self, id: TransactionId, now: Time, block_ms: u64) {
+        self.recent.insert(id, (now, block_ms));
+    }
+
+    pub(super) fn close_windows(&mut self, now: Time) {
+        self.recent.retain(|_, (signed, _)| now - *signed < RETRY_WINDOW);
+    }
+
+    /// Returns whether `key` has expired by a clock that shows `now_ms`.
+    pub(super) fn is_old(&self, key: &ScopedKey, now_ms: u64) -> bool {
+        self.get(key).is_some_and(|it| {
+            now_ms.saturating_sub(it.created_ms) > RETENTION_MS && !self.recent.contains_key(&it.id)
+        })
+    }
+
+    /// Removes the keys that are old by both the clock and block time.
     pub(super) fn expire(&mut self, now_ms: u64, block_ms: u64) {
         let elapsed_ms = now_ms.abs_diff(self.swept_ms.0).max(block_ms.abs_diff(self.swept_ms.1));
         if elapsed_ms < SWEEP_INTERVAL_MS {
@@ -243,19 +265,23 @@ impl Store {
         self.swept_ms = (now_ms, block_ms);
         for records in self.scopes.values_mut() {
             records.retain(|_, record| {
-                let age_ms = block_ms
-                    .saturating_sub(record.created_ms)
-                    .min(now_ms.abs_diff(record.created_ms));
-                self.has_excess |= age_ms > RETENTION_MS;
-                age_ms <= RETENTION_MS
+                // A strict key may be dated by block time, of which a clock far behind says nothing.
+                let by_clock_ms = if self.is_strict {
+                    now_ms.abs_diff(record.created_ms)
+                } else {
+                    now_ms.saturating_sub(record.created_ms)
+                };
+                let age_ms = block_ms.saturating_sub(record.created_ms).min(by_clock_ms);
+                let is_kept = age_ms <= RETENTION_MS || self.recent.contains_key(&record.id);
+                self.has_excess |= !is_kept;
+                is_kept
             });
         }
     }
 
     /// Returns whether `key` is old by the clock, and block time is too far behind to confirm that.
     pub(super) fn awaits_block_time(&self, key: &ScopedKey, now_ms: u64, block_ms: u64) -> bool {
-        now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS
-            && self.get(key).is_some_and(|it| it.is_old(now_ms))
+        now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS && self.is_old(key, now_ms)
     }
 
     /// Expires keys, and rewrites the log if that makes it shorter.
@@ -268,20 +294,16 @@ impl Store {
         Ok(())
     }
 
-    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of the keys. Unless
-    /// `is_strict`, those of earlier runs age: a clock without a battery catches up after the start.
-    pub(super) fn skip_time(
-        &mut self,
-        step_ms: u64,
-        now_ms: u64,
-        is_strict: bool,
-    ) -> io::Result<()> {
+    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of the keys. Unless it is
+    /// strict, it does so only for recent keys, and as far as block time shows that the clock was slow.
+    pub(super) fn skip_time(&mut self, step_ms: u64, now_ms: u64) -> io::Result<()> {
         if self.scopes.is_empty() {
             return Ok(());
         }
-        let records = self.scopes.values_mut().flat_map(BTreeMap::values_mut);
-        for record in records.filter(|it| is_strict || !self.inherited.contains(&it.id)) {
-            record.created_ms += step_ms.min(now_ms.saturating_sub(record.created_ms));
+        for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
+            let block_ms = self.recent.get(&record.id).map_or(0, |(_, block_ms)| *block_ms);
+            let limit_ms = if self.is_strict { now_ms } else { now_ms.min(block_ms) };
+            record.created_ms += step_ms.min(limit_ms.saturating_sub(record.created_ms));
         }
         self.log = None;
         self.log = Some(self.rewrite()?);
@@ -457,19 +479,19 @@ mod tests {
     }
 
     #[test]
-    fn key_ages_only_by_both_clocks_and_not_by_a_jump() {
+    fn strict_key_ages_only_by_both_clocks_and_not_by_a_jump() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("keys");
-        let mut store = Store::open(&path).unwrap();
+        let mut store = Store::open(&path).unwrap().with_strictness(true);
         store.commit(vec![change(None, 0, State::Cancelled)]).unwrap();
         let survives = |now_ms, block_ms| {
-            let mut restarted = Store::open(&path).unwrap();
+            let mut restarted = Store::open(&path).unwrap().with_strictness(true);
             restarted.expire(now_ms, block_ms);
             restarted.iter().count() == 1
         };
         let (soon, late) = (SWEEP_INTERVAL_MS, 2 * RETENTION_MS);
         assert!(survives(late, soon) && survives(soon, late) && !survives(late, late));
-        store.skip_time(late - soon, late, false).unwrap();
+        store.skip_time(late - soon, late).unwrap();
         assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
         store.compact(2 * late, 2 * late).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
@@ -481,10 +503,55 @@ mod tests {
         let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
         Store::open(&path).unwrap().commit(vec![change(None, 0, State::Cancelled)]).unwrap();
         for is_strict in [false, true] {
-            let mut store = Store::open(&path).unwrap();
-            store.skip_time(late, late, is_strict).unwrap();
-            assert_eq!(store.iter().next().unwrap().1.is_old(late), !is_strict);
+            let mut store = Store::open(&path).unwrap().with_strictness(is_strict);
+            store.skip_time(late, late).unwrap();
+            assert_eq!(store.is_old(&store.iter().next().unwrap().0, late), !is_strict);
         }
+    }
+
+    /// Returns a store with a key that was just signed at `clock_ms` and `block_ms`.
+    fn with_recent_key(path: &Path, clock_ms: u64, block_ms: u64) -> (Store, ScopedKey) {
+        let (key, record) = change(None, 0, State::Cancelled);
+        let record = Record { created_ms: clock_ms, ..record.unwrap() };
+        let mut store = Store::open(path).unwrap();
+        store.open_window(record.id, Time::ZERO, block_ms);
+        store.commit(vec![(key.clone(), Some(record))]).unwrap();
+        (store, key)
+    }
+
+    #[test]
+    fn jump_spares_a_key_only_in_its_retry_window() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, week) = (directory.path().join("keys"), 7 * RETENTION_MS);
+        let (mut store, key) = with_recent_key(&path, 0, 0);
+        store.skip_time(week, week).unwrap();
+        store.close_windows(Time::ZERO + Duration::from_secs(599));
+        store.expire(week, week);
+        assert!(store.get(&key).is_some() && !store.is_old(&key, week));
+        store.close_windows(Time::ZERO + Duration::from_secs(600));
+        assert!(store.is_old(&key, week));
+        assert!(Store::open(&path).unwrap().is_old(&key, week), "a wrong jump must leave no trace");
+    }
+
+    #[test]
+    fn correction_of_a_clock_behind_block_time_survives_a_restart() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
+        let (mut store, key) = with_recent_key(&path, 0, late);
+        store.skip_time(3 * late, 3 * late).unwrap();
+        let restarted = Store::open(&path).unwrap();
+        let is_old = |age_ms| restarted.is_old(&key, late + age_ms);
+        assert_eq!([RETENTION_MS, RETENTION_MS + 1].map(is_old), [false, true]);
+    }
+
+    #[test]
+    fn clock_that_goes_back_expires_no_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
+        let (_, key) = with_recent_key(&path, late, 2 * late);
+        let mut restarted = Store::open(&path).unwrap();
+        restarted.expire(0, 2 * late);
+        assert!(restarted.get(&key).is_some() && !restarted.is_old(&key, 0));
     }
 
     #[test]

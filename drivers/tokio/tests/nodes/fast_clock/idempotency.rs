@@ -108,6 +108,20 @@ async fn a_weekly_script_can_reuse_its_key_with_or_without_the_host() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_jump_of_the_clock_neither_repeats_a_payment_nor_skips_the_next() {
+    let Some((payers, host)) = Payers::new().await else { return };
+    let paid = payers.pay(&host, 5).await.unwrap();
+    payers.host.set_clock(MONTH);
+    // `faketime` reads the file once a second.
+    sleep(Duration::from_secs(2)).await;
+    assert_eq!(payers.pay(&host, 5).await.unwrap(), paid);
+    stop(host).await;
+
+    let host = payers.start_host(WEEK, "off");
+    assert_ne!(payers.pay(&host, 5).await.unwrap(), paid);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_expires_while_block_time_is_ahead() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
