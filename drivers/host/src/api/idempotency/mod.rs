@@ -200,7 +200,7 @@ impl Deduplicator {
         }
     }
 
-    /// Drops expired keys and merged copies from the file, of which each backup takes a copy.
+    /// Drops expired records and merged copies from the file, of which each backup takes a copy.
     pub(super) fn compact_if_due(&mut self) {
         // Real block time even on a sole validator: a brief start with a wrong clock keeps its keys.
         let ((now, now_ms), block_ms) = (self.clock, self.handle.status().time.as_millis());

@@ -263,7 +263,12 @@ impl Store {
             return;
         }
         self.swept_ms = (now_ms, block_ms);
-        for records in self.scopes.values_mut() {
+        self.sweep(now_ms, block_ms, |_| true);
+    }
+
+    /// Removes the old records of the scopes that `includes` selects.
+    fn sweep(&mut self, now_ms: u64, block_ms: u64, includes: impl Fn(Option<&str>) -> bool) {
+        for (_, records) in self.scopes.iter_mut().filter(|(scope, _)| includes(scope.as_deref())) {
             records.retain(|_, record| {
                 // A strict key may be dated by block time, of which a clock far behind says nothing.
                 let by_clock_ms = if self.is_strict {
@@ -284,9 +289,11 @@ impl Store {
         now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS && self.is_old(key, now_ms)
     }
 
-    /// Expires keys, and rewrites the log if that makes it shorter.
+    /// Rewrites the log if that makes it shorter. Unless it is strict, it leaves the expiry of keys
+    /// to requests, so that a clock that is wrong between two of them loses none.
     pub(super) fn compact(&mut self, now_ms: u64, block_ms: u64) -> io::Result<()> {
-        self.expire(now_ms, block_ms);
+        let is_strict = self.is_strict;
+        self.sweep(now_ms, block_ms, |scope| is_strict || ScopedKey::is_keyless_scope(scope));
         if self.has_excess {
             self.log = None;
             self.log = Some(self.rewrite()?);
@@ -542,6 +549,19 @@ mod tests {
         let restarted = Store::open(&path).unwrap();
         let is_old = |age_ms| restarted.is_old(&key, late + age_ms);
         assert_eq!([RETENTION_MS, RETENTION_MS + 1].map(is_old), [false, true]);
+    }
+
+    #[test]
+    fn compaction_with_a_fast_clock_drops_only_transactions_without_a_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
+        let (key, record) = change(None, 0, State::Cancelled);
+        let mut store = Store::open(&path).unwrap();
+        store.commit(vec![(key.clone(), record.clone())]).unwrap();
+        store.add_keyless(record.unwrap()).unwrap();
+        store.compact(late, late).unwrap();
+        let restarted = Store::open(&path).unwrap();
+        assert!(restarted.get(&key).is_some() && restarted.iter().count() == 1);
     }
 
     #[test]
