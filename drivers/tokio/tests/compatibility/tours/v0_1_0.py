@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from functools import partial
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -102,7 +103,7 @@ class Tour(BaseTour):
         self.facts["restored journal"] = self.json("store", "check", data=lost)["after_loss"]
 
     def stored_state(self):
-        """The stored state of each network, read from a node without a quorum."""
+        """The stored state of each network. Only `long` has a quorum."""
         for name, made in (
             ("dev/node-0", "dev"),
             ("dev/node-3", "dev"),
@@ -116,35 +117,66 @@ class Tour(BaseTour):
             ("overridden", ""),
             ("lost", ""),
         ):
-            node = self.product.node(self.at(name), "node", "--listen", "off")
-            status = node.get("/v1/status")
-            here = self.facts[f"state of {name}"] = {
-                "status": {key: status[key] for key in STATUS_KEYS},
-                "dice": status["dice"]["version"],
-                "private": status["private"],
-                "votes": status["abstains"] is None,
-            }
+            read = partial(self.read_state, tables=3 if name.startswith("friends") else 1)
+            if name == "long":
+                status, here = self.read_sole_validator(name, self.made[made]["height"], read)
+            else:
+                node = self.product.node(self.at(name), "node", "--listen", "off")
+                status, here = node.get("/v1/status"), read(node)
+                node.stop()
+            self.facts[f"state of {name}"] = here | {"votes": status["abstains"] is None}
             for key in ("height", "state_root"):
                 if made:
                     self.expect(
-                        status[key] == self.made[made][key],
-                        f"{name}: the {key} was {self.made[made][key]} and is {status[key]}",
+                        here["status"][key] == self.made[made][key],
+                        f"{name}: the {key} was {self.made[made][key]} and is {here['status'][key]}",
                     )
-            here["supply"] = node.get("/v1/supply")
-            here["tables"] = [node.get(f"/v1/tables/{table['id']}") for table in node.get("/v1/tables")]
-            known = (
-                {seat["player"] for table in here["tables"] for seat in table["seats"]}
-                | {table["owner"] for table in here["tables"]}
-                | {status["peer"]}
-            )
-            here["accounts"] = {player: node.get(f"/v1/accounts/{player}") for player in sorted(known)}
-            here["header"] = node.get("/v1/header")
-            here["hands"] = {}
-            for number in range(1, 4 if name.startswith("friends") else 2):
-                code, _, text = node.request("GET", f"/v1/tables/{number}/hands")
-                here["hands"][str(number)] = [json.loads(line) for line in text.splitlines()] if code == 200 else code
             self.expect(here["supply"]["conserved"], f"{name}: chips are lost")
-            node.stop()
+
+    def read_sole_validator(self, name, height, read):
+        """Returns the validator's status, and what `read` finds at a node whose latest block is the stored `height`.
+
+        A sole validator makes an idle block ten seconds after its process starts, which a busy machine may need to get
+        this far. The state is then read from a restored copy, which does not vote and so stays at that block.
+        """
+        copy = self.copy(name, f"frozen/{name}")
+        node = self.product.node(self.at(name), "node", "--listen", "off")
+        found = read(node)
+        status = node.get("/v1/status")
+        if status["height"] > height:
+            target = "--target", f"{copy}-backup"
+            self.product.run("backup", "create", "--full", *target, data=copy)
+            self.product.run("backup", "restore", "--replace", *target, data=copy)
+            frozen = self.product.node(copy, "node", "--listen", "off")
+            stored, continued = (one.get(f"/v1/blocks?from={height}")["blocks"][0] for one in (frozen, node))
+            self.expect(stored["header"] == continued["header"], f"{name} continues from another block {height}")
+            found = read(frozen)
+            frozen.stop()
+        node.stop()
+        return status, found
+
+    def read_state(self, node, tables):
+        """The state at a node's latest block, with the hands of the first `tables`."""
+        status = node.get("/v1/status")
+        here = {
+            "status": {key: status[key] for key in STATUS_KEYS},
+            "dice": status["dice"]["version"],
+            "private": status["private"],
+        }
+        here["supply"] = node.get("/v1/supply")
+        here["tables"] = [node.get(f"/v1/tables/{table['id']}") for table in node.get("/v1/tables")]
+        known = (
+            {seat["player"] for table in here["tables"] for seat in table["seats"]}
+            | {table["owner"] for table in here["tables"]}
+            | {status["peer"]}
+        )
+        here["accounts"] = {player: node.get(f"/v1/accounts/{player}") for player in sorted(known)}
+        here["header"] = node.get("/v1/header")
+        here["hands"] = {}
+        for number in range(1, tables + 1):
+            code, _, text = node.request("GET", f"/v1/tables/{number}/hands")
+            here["hands"][str(number)] = [json.loads(line) for line in text.splitlines()] if code == 200 else code
+        return here
 
     def exit_codes(self):
         """Exit codes of every command without a running node, and of invalid calls."""
