@@ -37,6 +37,42 @@ fn scored(standings: &Value) -> Vec<Value> {
     rows
 }
 
+/// Waits until the chat has `offline` players, and the latest line with that tag is `notice`, which
+/// is all that a program for 0.6.0 reads.
+async fn lobby_notice_follows(guest: &Terminal, offline: usize, notice: &str) {
+    until(&format!("`{notice}` follows a list of {offline} offline"), async || {
+        let chat = guest.client.lines_of(Some(1), None).await.ok()?.lines;
+        let texts = chat.iter().rev().filter_map(|line| line.text.strip_prefix("[lobby] "));
+        let texts: Vec<_> = texts.collect();
+        let keys = texts.iter().find_map(|text| text.strip_prefix("offline: "))?;
+        (keys != "nobody" && keys.split(' ').count() == offline && texts[0] == notice).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--lobby"));
+    let link = host.link().await;
+    let [mut first, mut second, anna] = ["first", "second", "anna"]
+        .map(|name| Terminal::join(directory, name, &link, &["--light"]));
+    for guest in [&first, &second, &anna] {
+        guest.prints("your name is").await;
+        guest.runs(&["sit", "1"]).await;
+    }
+    first.process.kill().await.unwrap();
+    lobby_notice_follows(&anna, 1, "waiting until the host says that everybody is in").await;
+
+    // After the first roll, nothing else makes the host repeat the lobby's notice.
+    host.runs(&["game", "start"]).await;
+    anna.catches_up_with(&host).await;
+    play_come_out(&anna, 10).await;
+    second.process.kill().await.unwrap();
+    lobby_notice_follows(&anna, 2, "everybody is in").await;
+}
+
 #[tokio::test]
 async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_crash() {
     let temporary = tempfile::tempdir().unwrap();

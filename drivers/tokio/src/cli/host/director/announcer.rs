@@ -27,6 +27,8 @@ pub(super) struct Announcer {
     /// Those who have had the notice.
     informed: Audience,
     is_requested: bool,
+    /// Whether a notice about another subject has followed ours under the same tag.
+    is_displaced: bool,
     /// The minimum interval before a changed notice.
     change_interval: Duration,
     repeat_interval: Duration,
@@ -42,6 +44,7 @@ impl Announcer {
             sent_at: Instant::now(),
             informed,
             is_requested: false,
+            is_displaced: false,
             change_interval: Duration::ZERO,
             repeat_interval: REPEAT_INTERVAL,
         }
@@ -63,6 +66,7 @@ impl Announcer {
     /// Starts afresh, for another table.
     pub(super) fn reset(&mut self) {
         self.notice.clone_from(&self.assumed);
+        self.is_displaced = false;
     }
 
     /// Whether `notice` is the latest that was posted.
@@ -73,6 +77,16 @@ impl Announcer {
     /// Has the notice repeated soon.
     pub(super) const fn request(&mut self) {
         self.is_requested = true;
+    }
+
+    /// Has the notice repeated at once, because another subject has used its tag. Programs for
+    /// 0.6.0 read only the latest message with each tag.
+    pub(super) const fn displace(&mut self) {
+        self.is_displaced = true;
+    }
+
+    pub(super) const fn is_displaced(&self) -> bool {
+        self.is_displaced
     }
 
     /// Posts `notice` if it is due, and returns whether it did. If the chat's rate limit refuses
@@ -86,7 +100,8 @@ impl Announcer {
     ) -> bool {
         self.informed.retain(|player| audience.contains(player));
         let elapsed = self.sent_at.elapsed();
-        let is_repeat_due = self.informed != *audience && elapsed >= self.repeat_interval
+        let is_repeat_due = self.is_displaced
+            || self.informed != *audience && elapsed >= self.repeat_interval
             || self.is_requested && elapsed >= REPLY_INTERVAL;
         let may_change = self.notice == self.assumed || elapsed >= self.change_interval;
         let is_due = notice != self.notice && may_change || is_repeat_due && notice != self.assumed;
@@ -97,6 +112,7 @@ impl Announcer {
         self.sent_at = Instant::now();
         self.informed.clone_from(audience);
         self.is_requested = false;
+        self.is_displaced = false;
         true
     }
 }

@@ -371,22 +371,27 @@ impl<'a> Driver<'a> {
         if let Some(notice) = self.director.breaks_notice(scene) {
             self.breaks_announcer.announce(handle, self.table, notice, &audience).await;
         }
-        let scores = Term::Tournament(plan.tournament.clone()).notice();
-        self.scores_announcer.announce(handle, self.table, &scores, &audience).await;
+        let post = async |announcer: &mut Announcer, term: Term| {
+            announcer.announce(handle, self.table, &term.notice(), &audience).await
+        };
+        let [lobby, equal_chips, contenders, received, offline] = &mut self.term_announcers;
+        if post(&mut self.scores_announcer, Term::Tournament(plan.tournament.clone())).await {
+            contenders.displace();
+        }
+        let has_lobby = self.director.lobby() != Lobby::Unused;
         // A node that has missed the start would take a later pause for the lobby.
-        let may_seem_lobby = self.director.lobby() != Lobby::Unused
-            && (table.is_paused || plan.first_round == Some(table.round));
-        let terms = [
-            may_seem_lobby.then_some(Term::Lobby(plan.lobby)),
-            plan.equal_chips.filter(|_| plan.tournament.is_none()).map(Term::EqualChips),
-            Some(Term::Contenders(results.contenders.clone())),
-            Some(Term::Received(results.received.clone())),
-            (self.director.lobby() != Lobby::Unused).then(|| Term::Offline(plan.offline.clone())),
-        ];
-        for (announcer, term) in self.term_announcers.iter_mut().zip(terms) {
-            if let Some(term) = term {
-                announcer.announce(handle, self.table, &term.notice(), &audience).await;
-            }
+        let may_seem_lobby = table.is_paused || plan.first_round == Some(table.round);
+        if has_lobby && (may_seem_lobby || lobby.is_displaced()) {
+            post(lobby, Term::Lobby(plan.lobby)).await;
+        }
+        if let (Some(chips), None) = (plan.equal_chips, &plan.tournament) {
+            post(equal_chips, Term::EqualChips(chips)).await;
+        }
+        post(contenders, Term::Contenders(results.contenders.clone())).await;
+        post(received, Term::Received(results.received.clone())).await;
+        if has_lobby && post(offline, Term::Offline(plan.offline.clone())).await {
+            lobby.displace();
+            post(lobby, Term::Lobby(plan.lobby)).await;
         }
     }
 
