@@ -1,4 +1,5 @@
-//! Lists the manual's pages for `bitcraps manual`, from the book's summary.
+//! Lists the manual's pages for `bitcraps manual`, from the book's summary, and tells `dev` the
+//! kind of build.
 //!
 //! The program includes the pages itself, so editing one does not rebuild the library. A packaged
 //! crate has no summary, and gets an empty list.
@@ -13,6 +14,8 @@ const SUMMARY: &str = "drivers/docs/book/SUMMARY.md";
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
+    // `debug_assertions` does not tell: the profile `dev` has none.
+    println!("cargo::rustc-env=BUILD_PROFILE={}", env::var("PROFILE")?);
     let summary = Path::new("../..").join(SUMMARY);
     let mut pages = String::new();
     if summary.exists() {

@@ -21,7 +21,7 @@ use serde::Serialize;
 
 use super::files::replay_command;
 use super::progress::Observed;
-use super::resources::Resources;
+use super::resources::{DEBUG_BUILD, Resources};
 use super::summary;
 
 /// The report of one run.
@@ -65,6 +65,9 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
         report.events,
         used(resources)
     );
+    if resources.debug_build {
+        let _ = writeln!(text, "{DEBUG_BUILD}");
+    }
     let _ = writeln!(
         text,
         "height {}, view {}, {} views nullified, {} distinct votes",

@@ -10,6 +10,7 @@ use bitcraps_sim::run::RunReport;
 use bitcraps_sim::world::{FirstRoll, World};
 
 use super::print::seconds;
+use super::resources::is_debug_build;
 
 /// The most characters of a phase that are shown: it may list hundreds of nodes.
 const PHASE_CHARS: usize = 100;
@@ -144,11 +145,12 @@ impl Progress {
             return;
         }
         self.said = Instant::now();
+        let note = if is_debug_build() { "  (debug build: --release is faster)" } else { "" };
         // A command does not fail because its progress cannot be shown.
         let _ = match self.terminal {
             // Wrapping is off meanwhile, or a long line could not be overwritten.
-            true => write!(io::stderr(), "\r\x1b[K\x1b[?7l{line}\x1b[?7h"),
-            false => writeln!(io::stderr(), "{line}"),
+            true => write!(io::stderr(), "\r\x1b[K\x1b[?7l{line}{note}\x1b[?7h"),
+            false => writeln!(io::stderr(), "{line}{note}"),
         };
     }
 

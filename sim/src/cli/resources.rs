@@ -5,6 +5,14 @@ use serde::Serialize;
 #[cfg(windows)]
 use super::windows::{cpu_us, peak_memory_bytes};
 
+/// The note beside the times of a debug build.
+pub(super) const DEBUG_BUILD: &str =
+    "debug build: for real speed, use `cargo run --release -p bitcraps-sim -- …`";
+
+pub(super) fn is_debug_build() -> bool {
+    env!("BUILD_PROFILE") == "debug"
+}
+
 /// Resource usage. A value is `None` where the operating system does not report it.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Resources {
@@ -12,11 +20,17 @@ pub(super) struct Resources {
     pub(super) cpu_us: Option<u64>,
     /// Largest resident set size.
     pub(super) peak_memory_bytes: Option<u64>,
+    /// Whether these figures come from a debug build.
+    pub(super) debug_build: bool,
 }
 
 impl Resources {
     pub(super) fn used() -> Self {
-        Self { cpu_us: cpu_us(), peak_memory_bytes: peak_memory_bytes() }
+        Self {
+            cpu_us: cpu_us(),
+            peak_memory_bytes: peak_memory_bytes(),
+            debug_build: is_debug_build(),
+        }
     }
 }
 

@@ -71,6 +71,11 @@ impl Samples {
     }
 }
 
+/// Whether this is a debug build, whose times and sizes say little about an installed program.
+pub(super) fn is_debug_build() -> bool {
+    env!("BUILD_PROFILE") == "debug"
+}
+
 pub(super) fn binary_bytes() -> Option<u64> {
     let path = std::env::current_exe().ok()?;
     Some(std::fs::metadata(path).ok()?.len())

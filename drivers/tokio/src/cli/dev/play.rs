@@ -23,7 +23,7 @@ use super::bot::{Bot, find_table};
 use super::bot_name;
 use super::cluster::Cluster;
 use super::humans::{Humans, Wait};
-use super::measure::{Shared, binary_bytes};
+use super::measure::{Shared, binary_bytes, is_debug_build};
 use super::report::{Figures, Report};
 use super::screen::Screen;
 use super::volume::{BytesPerBlock, Volume};
@@ -400,6 +400,7 @@ impl<'a> Game<'a> {
             identity: measurements.identity.figure(),
             resident_bytes_per_node: self.resident_bytes_per_node(),
             binary_bytes: binary_bytes(),
+            debug_build: is_debug_build(),
         };
         Ok(Report {
             validators: self.arguments.nodes,

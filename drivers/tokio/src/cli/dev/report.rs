@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::measure::Figure;
+use super::measure::{Figure, is_debug_build};
 use super::volume::BytesPerBlock;
 use crate::cli::output::grouped;
 use crate::cli::output::words::{INSECURE, short};
@@ -50,6 +50,8 @@ pub(super) struct Figures {
     /// The largest node's resident memory; without `--processes`, the average per node.
     pub(super) resident_bytes_per_node: Option<u64>,
     pub(super) binary_bytes: Option<u64>,
+    /// Whether these figures come from a debug build.
+    pub(super) debug_build: bool,
 }
 
 impl Report {
@@ -84,9 +86,13 @@ impl Report {
 /// A label and its value.
 type Row = (&'static str, String);
 
+const DEBUG_BUILD: &str = "for real figures, use `cargo bitcraps dev …`, which optimises";
+
+/// Formats `rows`, followed by a note on a debug build, and by the `problems`.
 pub(super) fn table(rows: impl IntoIterator<Item = Row>, problems: &[String]) -> String {
     let problems = problems.iter().map(|problem| ("PROBLEM", problem.clone()));
-    let rows = rows.into_iter().chain(problems);
+    let build = is_debug_build().then(|| ("debug build", DEBUG_BUILD.to_owned()));
+    let rows = rows.into_iter().chain(build).chain(problems);
     rows.map(|(label, value)| format!("{label:<16} {value}\n")).collect()
 }
 
