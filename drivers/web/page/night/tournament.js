@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * Reads a tournament's terms and scores. Only the host's program computes scores (`api/src/night/tournament.rs`).
+ * Reads a tournament's terms and scores. The host's program computes them (`api/src/night/tournament.rs`), except
+ * for the score with which a latecomer would enter.
  *
  * @module
  */
