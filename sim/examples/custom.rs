@@ -1,4 +1,5 @@
-//! A strategy and a check from outside the simulator: `cargo run -p bitcraps-sim --example custom`.
+//! A strategy and a check from outside the simulator:
+//! `cargo run --release -p bitcraps-sim --example custom`.
 //! A swarm finds a violation of the check, which is then shrunk. See `docs/extending.md`.
 
 use std::time::Duration;
@@ -84,6 +85,7 @@ fn main() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_swarm_finds_a_violation_that_shrinks_and_replays() {
     use bitcraps_sim::{checks::Check, failure::Replayed};
 

@@ -37,6 +37,7 @@ fn makes_a_key(config: &RunConfig) -> RunReport {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn small_networks_make_a_key_while_processes_crash_and_links_are_cut() {
     for nodes in [1, 2, 3, 4, 7] {
         let mut config = config(nodes, &[]);
@@ -48,6 +49,7 @@ fn small_networks_make_a_key_while_processes_crash_and_links_are_cut() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_key_is_made_although_dealers_and_attesters_are_missing() {
     for nodes in [4, 7] {
         let report = makes_a_key(&config(nodes, &["no-deal"]));
@@ -56,6 +58,7 @@ fn a_key_is_made_although_dealers_and_attesters_are_missing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn key_generation_survives_every_bad_dealer_strategy() {
     let strategies = [
         "bad-shares",
@@ -73,6 +76,7 @@ fn key_generation_survives_every_bad_dealer_strategy() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn without_the_check_of_the_one_time_key_a_copied_one_opens_an_honest_deal() {
     let mut config = config(4, &["copied-key"]);
     config.faults = Faults::default();

@@ -1,5 +1,5 @@
 //! The bodies of the fuzz targets in `fuzz/`. Each interprets its input as the actions of an
-//! untrusted party, and panics if an invariant is violated. `cargo test` runs each on its committed
+//! untrusted party, and panics if an invariant is violated. The tests run each on its committed
 //! corpus. The feature `fuzzing` changes no existing behaviour.
 //!
 //! Most targets drive the same model as the property tests of their module, so that each invariant

@@ -410,6 +410,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn records_are_bounded_and_bans_are_evicted_last() {
         let mut reputation = Reputation::new(Access::default());
         for _ in 0..2 {

@@ -56,6 +56,7 @@ fn any_header_of_the_epoch_is_a_trust_anchor() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_receipt_reads_back_and_every_single_changed_bit_is_refused() {
     let (net, receipt) = one();
     let bytes = receipt.encode();
@@ -127,6 +128,7 @@ fn golden_receipts_are_stable_and_verify() {
 const LATER: [&str; 3] = ["2.genesis", "2.receipt", "2-anybody.receipt"];
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn golden_epoch_receipts_verify_and_resist_tampering() {
     let genesis = Genesis::decode(&kept("2.genesis")).unwrap();
     let trust = Trust::Genesis(&genesis);

@@ -534,6 +534,7 @@ mod tests {
     use crate::config::{DiceKeySource, RunConfig, Workload};
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn each_strategy_runs_without_violations_among_four_nodes() {
         let strategies = playable().chain(AGAINST_PROBATION);
         for strategy in bitcraps_protocol::testing::sampling::sample(strategies, 3) {

@@ -24,6 +24,7 @@ fn report(config: &RunConfig, seed: u64) -> RunReport {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
     let generic: Vec<_> = playable().filter(|it| it.is_generic()).map(|it| it.name).collect();
     let config = RunConfig { players: 2, hostile_players: 1, changes: 1, ..hostile(&generic) };
@@ -41,6 +42,7 @@ fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_hostile_player_plays_without_hostile_validators() {
     let config = RunConfig { byzantine: 0, players: 1, hostile_players: 1, ..hostile(&[]) };
     let report = report(&config, 1);
@@ -51,6 +53,7 @@ fn a_hostile_player_plays_without_hostile_validators() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_missing_guard_lets_a_forgery_through() {
     let cases = [
         ("voters-repeated", "weak-certificates", Check::Certificate),

@@ -147,6 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn no_scenario_of_two_views_harms_four_nodes() {
         for rounds in
             bitcraps_protocol::testing::sampling::sample(scenarios(3, 2, 24).into_iter(), 4)

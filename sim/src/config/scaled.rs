@@ -76,6 +76,7 @@ mod tests {
     use crate::verdict::Requested;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn scaled_limits_are_reached() {
         let mut config =
             RunConfig { faulty_ms: 5_000, stabilises_ms: 3_000, ..RunConfig::default() };

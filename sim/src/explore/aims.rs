@@ -102,6 +102,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn under_two_percent_of_runs_may_have_no_roll() {
         let mut reports = reports((1..).filter(|it| aim_of(*it).is_none()).take(200));
         reports[..3].iter_mut().for_each(|report| report.tally.rolls[5] = 0);

@@ -64,6 +64,7 @@ mod tests {
     use crate::config::RunConfig;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn only_a_large_swarm_is_compared() {
         let config = RunConfig { faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::default() };
         let mut report = config.run().report;

@@ -196,6 +196,7 @@ mod tests {
     use crate::failure::Replayed;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_smaller_failure_is_the_same_failure_and_replays() {
         let canary = CANARIES.iter().find(|canary| canary.name == "share-on-notarize").unwrap();
         let mut config = canary.run_config(1);

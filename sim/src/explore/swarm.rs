@@ -360,6 +360,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn shards_merge_to_the_same_summary_as_one_run() {
         let config = |seed| {
             let config = RunConfig { seed, ..RunConfig::default() };

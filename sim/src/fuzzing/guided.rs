@@ -91,6 +91,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn guided_transactions_have_chains_of_dependent_operations() {
         compare_modes(Chains::AT_TABLE + 1, 512, |input| {
             let (mut chains, mut applicants) = (Chains::default(), 0);

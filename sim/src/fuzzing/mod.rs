@@ -78,11 +78,13 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn tables_of_the_corpus_match_the_oracle() {
         assert!(ORACLE_TARGETS[0].replay() > 0);
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn chains_of_the_corpus_match_the_oracle() {
         assert!(ORACLE_TARGETS[1].replay() > 0);
     }
@@ -115,16 +117,19 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn node_corpus_upholds_the_driver_contract() {
         replay("node");
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn recovery_corpus_is_resumed_or_refused() {
         replay("recovery");
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn world_corpus_has_no_violations() {
         replay("world");
     }

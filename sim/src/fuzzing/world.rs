@@ -212,6 +212,7 @@ mod tests {
     use crate::failure::{FailedRun, Replayed};
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_failure_names_a_saved_run_that_fails_in_the_same_way() {
         let directory = tempfile::tempdir().unwrap();
         let (mut config, decisions) = parse(&seeds()[1]);

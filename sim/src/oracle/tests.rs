@@ -54,6 +54,7 @@ fn verdict_on_transaction(
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
     let mut outcomes = BTreeSet::new();
     for seed in 0..120 {
@@ -77,6 +78,7 @@ fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_model_keeps_up_hosted_tables_like_the_core() {
     let mut seen = BTreeSet::new();
     for seed in 0..24 {

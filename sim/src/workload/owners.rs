@@ -439,6 +439,7 @@ mod tests {
     use crate::config::RunConfig;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn validators_change_while_players_play() {
         let (mut runs, mut ended) = (0, 0);
         for seed in bitcraps_protocol::testing::sampling::sample(1..=6, 3) {

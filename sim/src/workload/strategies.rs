@@ -140,6 +140,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_run_waits_for_rare_strategies_and_replays() {
         let strategies = ["stale-parent", "silent-leader", "bad-signatures"];
         assert!(!short(&strategies, false).run().report.idle_strategies().is_empty());

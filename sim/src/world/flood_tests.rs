@@ -124,6 +124,7 @@ fn held_after(flood: Flood, chain: Chain, length: u64) -> u64 {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_flood_of_ten_times_the_length_holds_no_more_memory() {
     // Each length fills the buffers that its flood reaches.
     let quick = [

@@ -202,6 +202,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
         fn a_calendar_pops_in_the_order_of_a_binary_heap(
             steps in prop::collection::vec(
                 prop_oneof![

@@ -502,6 +502,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_closing_table_that_does_not_roll_is_caught() {
         let mut config = RunConfig { rules: Some(3), stand_in: true, ..RunConfig::default() };
         (config.workload.regulars, config.workload.tables) = (true, 1);

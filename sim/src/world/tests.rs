@@ -40,6 +40,7 @@ fn unreadable() -> Record {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn shared_computation_changes_neither_the_digest_nor_the_counters() {
     // Large enough for certificates and deals to be cached.
     let config = RunConfig { nodes: 13, byzantine: 4, stand_in: true, ..RunConfig::default() };

@@ -33,6 +33,7 @@ fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_swarm_prints_a_replay_command_that_works() {
     let shell = Shell::new();
     let swarm = "swarm --profile lan --seeds 1..1 --flaw share-on-notarize --keep 'my runs'";
@@ -44,6 +45,7 @@ fn a_swarm_prints_a_replay_command_that_works() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn fewer_changes_than_asked_for_prove_nothing() {
     let ran = Shell::new().run(&format!("run --players 2 --changes 3 {SHORT} --json"));
     let report = ran.json();
@@ -55,6 +57,7 @@ fn fewer_changes_than_asked_for_prove_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_drawn_fault_without_effect_does_not_fail_a_run() {
     let is_suited = |config: &RunConfig| config.faults.liars > 0 && config.node_count() <= 6;
     let seed = (1..).map(RunConfig::drawn).find(is_suited).unwrap().seed;
@@ -65,6 +68,7 @@ fn a_drawn_fault_without_effect_does_not_fail_a_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_named_strategy_is_followed_or_the_run_proves_nothing() {
     let shell = Shell::new();
     for name in ["bad-shares", "bad-gatherer"] {
@@ -76,6 +80,7 @@ fn a_named_strategy_is_followed_or_the_run_proves_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_configuration_of_a_report_repeats_the_run_unless_a_seed_is_given() {
     let shell = Shell::new();
     let first = shell.expect(0, &format!("run --seed 42 {SHORT} --json")).json();
@@ -87,6 +92,7 @@ fn the_configuration_of_a_report_repeats_the_run_unless_a_seed_is_given() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_seed_that_javascript_rounded_is_pointed_out() {
     let (exact, rounded) = ("7310582946120483917", "7310582946120484000");
     let cause = format!("`seed` is {rounded}, which looks rounded");
@@ -111,6 +117,7 @@ fn a_configuration_names_only_what_differs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_empty_scenario_and_a_repeated_key_run_with_a_warning() {
     let shell = Shell::new();
     shell.write("empty.toml", "# nothing yet");
@@ -121,6 +128,7 @@ fn an_empty_scenario_and_a_repeated_key_run_with_a_warning() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_command_tests_the_newest_rules_by_default_and_says_so() {
     let shell = Shell::new();
     let tested = format!("tested: rules {NEWEST}; a generated dice key\n");
@@ -155,6 +163,7 @@ fn every_command_tests_the_newest_rules_by_default_and_says_so() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_report_explains_older_rules() {
     let shell = Shell::new();
     shell.write("config.json", r#"{"dice_key": "chain"}"#);
@@ -190,6 +199,7 @@ fn a_flaw_of_the_dealer_is_still_caught() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn too_many_faulty_validators_are_pointed_out() {
     let shell = Shell::new();
     let warning = "WARNING: too many faulty validators: 2 of 4, where the protocol tolerates 1.";
@@ -199,6 +209,7 @@ fn too_many_faulty_validators_are_pointed_out() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_run_without_bets_or_rolls_says_so() {
     let shell = Shell::new();
     let idle = format!("--profile lan --tables 0 {SHORT}");
@@ -209,6 +220,7 @@ fn a_run_without_bets_or_rolls_says_so() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_plain_run_plays_and_begins_with_its_verdict() {
     let shell = Shell::new();
     let run = "run --nodes 17 --byzantine 2 --strategy double-notarize --stand-in --clear";
@@ -225,6 +237,7 @@ fn a_plain_run_plays_and_begins_with_its_verdict() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn outputs_replace_only_their_own_kind_without_a_copy() {
     const TINY: &str = "--nodes 1 --byzantine 0 --until 200ms --blocks 1";
     let shell = Shell::new();
@@ -284,6 +297,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_passed_run_is_saved_replayed_and_drawn() {
     let shell = Shell::new();
     let run =
@@ -291,7 +305,12 @@ fn a_passed_run_is_saved_replayed_and_drawn() {
     let report = shell.expect(0, &run).json();
     assert!(!cfg!(target_os = "linux") || report["peak_memory_bytes"].as_u64() > Some(1_000_000));
     assert!(!cfg!(target_os = "linux") || report["cpu_us"].as_u64() > Some(0));
-    shell.expect(0, "replay runs/ok.sim --html replay.html").says(" as recorded.");
+    let directory = Path::new(env!("CARGO_BIN_EXE_bitcraps-sim")).parent().unwrap();
+    let is_debug = directory.ends_with("debug") || directory.ends_with("full");
+    assert_eq!(report["debug_build"], is_debug);
+    let replayed = shell.expect(0, "replay runs/ok.sim --html replay.html");
+    assert_eq!(replayed.stdout.contains("debug build: for real speed"), is_debug);
+    replayed.says(" as recorded.");
     shell.expect(0, "show runs/ok.sim --html show.html");
     for page in ["run.html", "replay.html", "show.html"] {
         let html = shell.read(page);
@@ -301,6 +320,7 @@ fn a_passed_run_is_saved_replayed_and_drawn() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_example_scenario_plays_and_has_its_scripted_faults() {
     let expected = [
         ("bad-disks", json!({"disk full": 1, "disk wiped": 1, "wall clock jumped": 1})),
@@ -330,6 +350,7 @@ fn every_example_scenario_plays_and_has_its_scripted_faults() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_failure_of_a_scenario_replays_and_shrinks() {
     let shell = Shell::new();
     let scenario = "nodes = 5\nflaw = 'share-on-notarize'\ntimeline = 'at 10ms crash 4 for 9s'";
@@ -344,6 +365,7 @@ fn the_failure_of_a_scenario_replays_and_shrinks() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_sweep_shows_that_latency_delays_finality() {
     let shell = Shell::new();
     let sweep = "sweep latency 40ms,2ms --seeds 1..2 --jobs 2 --until 3s --stand-in --clear --json";

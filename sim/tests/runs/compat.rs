@@ -113,6 +113,7 @@ fn a_change_to_the_field_of_a_world_applies() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_command_line_names_limits_and_scripts_however_they_were_given() {
     let shell = Shell::new();
     let own = format!("run {SHORT} --scale short-timers --script first-roll");
@@ -146,6 +147,7 @@ fn a_limit_among_the_flaws_of_the_successor_is_applied() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn shards_of_0_5_0_and_of_this_release_complete_each_other() {
     let shell = Shell::new();
     let swarm = format!("swarm {SHORT} --seeds 1..2 --scale short-timers --script first-roll");
@@ -175,6 +177,7 @@ fn a_failure_of_an_earlier_release_keeps_its_exit_code_despite_another_digest() 
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn shards_with_other_default_rules_are_joined_only_across_releases() {
     let shell = Shell::new();
     let swarm = format!("swarm {SHORT} --seeds 1..2");
@@ -191,6 +194,7 @@ fn shards_with_other_default_rules_are_joined_only_across_releases() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_run_of_an_earlier_release_replays_although_its_seed_looks_rounded() {
     let shell = Shell::new();
     shell.expect(0, &format!("run {SHORT} --seed 7310582946120484000 --save old.sim"));

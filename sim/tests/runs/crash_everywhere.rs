@@ -50,6 +50,7 @@ fn moments(config: &RunConfig) -> BTreeSet<u64> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validator_change_survives_one_or_all_nodes_crashing() {
     let mut config = config();
     config.players = 3;
@@ -84,6 +85,7 @@ fn validator_change_survives_one_or_all_nodes_crashing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn crash_after_any_action_causes_no_violation() {
     let config = config();
     let moments = moments(&config);

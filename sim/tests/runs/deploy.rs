@@ -110,6 +110,7 @@ fn the_image_is_built_with_the_toolchain_and_sources_of_the_workspace() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_indexed_job_shares_all_seeds_out_and_does_not_retry_findings() {
     let job = read("kubernetes.yaml");
     assert_eq!((&job["apiVersion"], &job["kind"]), (&"batch/v1".into(), &"Job".into()));
@@ -129,6 +130,7 @@ fn the_indexed_job_shares_all_seeds_out_and_does_not_retry_findings() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_matrix_runs_every_shard_once() {
     let workflow = read("matrix.yaml");
     let job = &workflow["jobs"]["shard"];
@@ -155,6 +157,7 @@ fn the_matrix_runs_every_shard_once() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn shards_run_one_by_one_merge_to_the_same_result_as_one_run() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| -> PathBuf { directory.path().join(name) };

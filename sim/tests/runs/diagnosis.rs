@@ -3,6 +3,7 @@
 use crate::shell::Shell;
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_longest_pause_names_the_absent_validators() {
     for (nodes, crashes, description) in [
         (1, "at 2s crash 0 for 6s", "validator 0 is absent or unreachable"),

@@ -95,6 +95,7 @@ fn end_of_run_check_does_not_change_the_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn each_run_of_a_swarm_and_of_shrinking_has_new_extensions() {
     let swarm = Swarm { first: 1, last: 3, shard: (0, 1), jobs: 2, budget: None };
     let mut failures = Vec::new();

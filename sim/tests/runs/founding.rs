@@ -11,6 +11,7 @@ use crate::shell::Shell;
 const RUN: &str = "run --stand-in --clear --until 1s --blocks 1 --scale short-key-wait";
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn slow_links_and_hostile_founders_need_no_operator() {
     for network in [
         "--nodes 2 --latency 1s --every 5s",
@@ -40,6 +41,7 @@ fn a_pause_without_a_known_fault_fails_within_ten_seconds() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn slow_links_are_not_reported_as_absent_validators() {
     let run = format!("{RUN} --nodes 2 --latency 3s --every 20s --json");
     let pause = &Shell::new().expect(0, &run).json()["diagnosis"]["longest_pause"];
@@ -53,6 +55,7 @@ fn an_upgrade_is_reported_as_an_operators_step() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn steady_play_without_faults_has_no_timeout() {
     let run = format!("{RUN} --rolls 20 --tables 1 --latency 5 --seed 3 --json");
     let play = &Shell::new().expect(0, &run).json()["steady_play"];

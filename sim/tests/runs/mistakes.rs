@@ -9,6 +9,7 @@ use crate::shell::Shell;
 const SHORT: &str = "--stand-in --clear --until 100ms --blocks 1";
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_hostile_share_that_is_nobody_causes_a_warning() {
     let shell = Shell::new();
     let warning = "no validator is hostile, because 20% of 4 is rounded down to 0: use --byzantine \
@@ -39,6 +40,7 @@ fn the_help_and_the_errors_name_the_valid_values() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_setting_beside_the_configuration_of_a_report_causes_a_warning() {
     let shell = Shell::new();
     let mut report = shell.expect(0, &format!("run {SHORT} --json")).json();

@@ -23,6 +23,7 @@ fn assert_reached(report: &RunReport, states: &[&str]) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
     let report = passed(|config| {
         (config.players, config.light, config.changes, config.byzantine) = (5, 4, 1, 1);
@@ -36,6 +37,7 @@ fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_players_beyond_the_accounts_of_a_genesis_are_paid_and_bet() {
     let report = passed(|config| {
         config.players = 1_030;
@@ -49,6 +51,7 @@ fn light_players_beyond_the_accounts_of_a_genesis_are_paid_and_bet() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
     let report = passed(|config| {
         (config.rules, config.players, config.hostile_players) = (Some(3), 2, 1);
@@ -66,6 +69,7 @@ fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn regulars_roll_as_often_at_hosted_tables_as_before() {
     let [before, hosted] = [2, 3].map(|rules| {
         let report = passed(|config| {
@@ -86,6 +90,7 @@ fn light_nodes_work_with_stand_in_signatures() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_member_is_excluded_from_a_private_network_with_a_relay() {
     let report = passed(|config| {
         (config.players, config.light, config.relays) = (3, 1, 1);
@@ -96,6 +101,7 @@ fn a_member_is_excluded_from_a_private_network_with_a_relay() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_absent_node_catches_up_over_several_epochs_from_a_snapshot() {
     let report = passed(|config| {
         (config.players, config.changes, config.snapshot_blocks) = (2, 3, 8);
@@ -105,6 +111,7 @@ fn an_absent_node_catches_up_over_several_epochs_from_a_snapshot() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn changes_are_made_even_if_the_faults_end_first() {
     let mut report =
         passed(|config| (config.players, config.changes, config.faulty_ms) = (2, 3, 10));
@@ -114,6 +121,7 @@ fn changes_are_made_even_if_the_faults_end_first() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_game_night_is_played_with_light_nodes_and_a_hostile_player() {
     let report = passed(|config| {
         (config.players, config.light, config.hostile_players) = (4, 3, 1);
@@ -126,6 +134,7 @@ fn a_game_night_is_played_with_light_nodes_and_a_hostile_player() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
     for rules in [1, 2] {
         let report = passed(|config| {
@@ -141,6 +150,7 @@ fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nodes_that_offload_agree_and_restart_from_their_snapshots() {
     let report = passed(|config| {
         (config.offloading, config.snapshot_blocks) = (true, 8);
@@ -159,6 +169,7 @@ fn unmet(report: &RunReport) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_subscriber_is_pushed_the_rolls_that_it_missed() {
     let report = passed(|config| {
         (config.players, config.light, config.faulty_ms) = (2, 2, 1_500);
@@ -170,6 +181,7 @@ fn a_subscriber_is_pushed_the_rolls_that_it_missed() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_snapshot_that_an_epoch_interrupts_is_made_again() {
     let report = passed(|config| {
         (config.players, config.changes, config.snapshot_blocks) = (2, 6, 8);

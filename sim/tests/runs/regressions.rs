@@ -18,6 +18,7 @@ fn corpus() -> Vec<PathBuf> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn regression_corpus_has_no_violations() {
     let replay = |path: PathBuf| {
         let failure = FailedRun::read(&path).expect("it is a failed run");
@@ -34,6 +35,7 @@ fn regression_corpus_has_no_violations() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn replay_command_succeeds_on_the_regression_corpus() {
     for path in sampling::sample(corpus().into_iter(), 32) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));

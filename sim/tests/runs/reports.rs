@@ -12,6 +12,7 @@ fn ineffective(shell: &Shell, options: &str) -> Value {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn scripted_faults_act_or_are_reported() {
     let no_cut =
         "the partition at 0.200 s had no effect: it never separated two running neighbours";
@@ -48,6 +49,7 @@ fn an_outage_that_another_option_ends_is_reported() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn configured_faults_that_cannot_act_are_reported() {
     let shell = Shell::new();
     let config = json!({"upgrade_ms": 9000, "absent_ms": 9000, "faults": {"duplicate_ppm": 9000}});
@@ -61,6 +63,7 @@ fn configured_faults_that_cannot_act_are_reported() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_output_names_the_version_and_an_ineffective_fault() {
     let shell = Shell::new();
     let options = format!("{SHORT} --profile lan --timeline 'at 0s crash 1; at 0s disk full 1'");

@@ -23,6 +23,7 @@ fn without(outcome: &RunOutcome, words: &str) -> RunOutcome {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_report_and_the_page_follow_the_listed_steps() {
     let outcome = drawn_run(Script::RestoredQuorum);
     let whole = without(&outcome, "no decision has these words");
@@ -38,6 +39,7 @@ fn the_report_and_the_page_follow_the_listed_steps() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_saved_run_without_steps_draws_them_from_its_seed() {
     let outcome = drawn_run(Script::FastClock);
     let replayed = without(&outcome, "script: ");

@@ -43,6 +43,7 @@ fn downgrade(shell: &Shell, file: &str) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn all_commands_agree_about_a_run() {
     let vacuous = format!("{PLAYED} {UNUSED_STRATEGY}");
     let flawed = format!("{IDLE} --flaw quorum-2f");
@@ -74,6 +75,7 @@ fn all_commands_agree_about_a_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_swarm_that_passes_counts_its_incomplete_runs() {
     let shell = Shell::new();
     shell.expect(0, &format!("swarm {PLAYED} --seeds 1..2 --json runs"));
@@ -88,6 +90,7 @@ fn a_swarm_that_passes_counts_its_incomplete_runs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn scenarios_with_the_same_seeds_get_separate_verdicts() {
     let shell = Shell::new();
     shell.expect(0, &format!("swarm {IDLE} --seeds 1..2 --json calm"));
@@ -104,6 +107,7 @@ fn scenarios_with_the_same_seeds_get_separate_verdicts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_missing_shard_or_seed_is_named() {
     let shell = Shell::new();
     for index in 0..2 {
@@ -196,6 +200,7 @@ fn a_saved_run_that_records_no_request_keeps_its_exit_code() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_report_used_as_a_configuration_requests_what_its_run_did() {
     let shell = Shell::new();
     let run = shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --json"));
@@ -215,6 +220,7 @@ fn a_report_used_as_a_configuration_requests_what_its_run_did() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_other_commands_write_their_runs_as_junit() {
     let shell = Shell::new();
     let short = "--until 200ms --blocks 1 --stand-in --clear";

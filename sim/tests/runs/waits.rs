@@ -6,6 +6,7 @@ use bitcraps_sim::config::RunConfig;
 use crate::shell::Shell;
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn play_resumes_within_seconds_of_the_quorums_return() {
     let shell = Shell::new();
     shell.write("outage.toml", include_str!("../../scenarios/outage.toml"));
@@ -17,6 +18,7 @@ fn play_resumes_within_seconds_of_the_quorums_return() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn drawn_calm_runs_stay_within_their_bounds() {
     for config in sample((1..=200).filter_map(|seed| RunConfig::drawn(seed).calm_run()), 12) {
         config.check().unwrap();
@@ -27,6 +29,7 @@ fn drawn_calm_runs_stay_within_their_bounds() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_usual_game_is_followed_by_a_calm_run() {
     let report = Shell::new().expect(0, "run --draw --seed 1 --json").json();
     assert_eq!(report["counters"]["wait for a roll after a restart"], 3);
@@ -45,6 +48,7 @@ fn a_calm_script_refuses_a_network_for_which_it_has_no_bounds() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_latency_above_the_handshake_timeout_is_explained() {
     let ran = Shell::new().run("run --latency 4s --stand-in --blocks 1");
     ran.says("a latency of 4s is too high");

@@ -227,6 +227,7 @@ impl Game {
 
 /// Times are simulated. `--nocapture` shows the figures; the README has those of an exhaustive run.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[expect(clippy::print_stdout, reason = "figures for people")]
 fn six_guests_join_a_private_game_and_play_through_loss_and_restarts() {
     let mut game = Game::host(0, true, LOSSY, 517);

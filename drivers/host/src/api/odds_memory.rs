@@ -40,6 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn equal_rules_are_computed_once() {
         let cache = OddsMemory::default();
         let one = cache.of(Rules::default());

@@ -543,6 +543,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
+        #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
         fn any_text_is_read_or_refused(
             text in "[-#:;,$ 0-9a-z\n]{0,80}|.{0,80}",
             bytes in proptest::collection::vec(0u8..255, 0..80),

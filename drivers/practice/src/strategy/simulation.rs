@@ -200,6 +200,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn mean_matches_the_exact_house_edge() {
         for strategy in
             ["pass 10\nodds 2x", "point: place 5 10, place 6 12, field 5", "dont pass 10"]
@@ -225,6 +226,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn chance_of_the_goal_before_ruin_matches_the_gamblers_ruin_formula() {
         // The pass line loses 251 times for every 244 wins.
         let ratio: f64 = 251.0 / 244.0;

@@ -273,6 +273,7 @@ fn all(history: &History, owner: Owner) -> Page {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn history_adds_up_to_the_balances_through_many_rolls_restarts_and_lost_files() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
@@ -375,6 +376,7 @@ fn index_of_a_discarded_branch_is_rebuilt() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn counted_play_survives_a_rebuild_without_the_pruned_blocks() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
@@ -474,6 +476,7 @@ fn pages_match_the_filtered_full_history() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn pruned_blocks_are_reported_missing_and_carried_in() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
@@ -511,6 +514,7 @@ fn pruned_blocks_are_reported_missing_and_carried_in() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_roll_in_retained_blocks_has_a_receipt() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
@@ -699,6 +703,7 @@ fn damage_that_a_query_meets_is_rebuilt_each_time() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn history_resumes_after_a_full_disk_without_a_rebuild() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();

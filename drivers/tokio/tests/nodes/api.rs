@@ -195,6 +195,7 @@ async fn the_socket_is_for_its_owner_only() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn stopping_ends_open_streams_and_stalled_requests() {
     let node = Node::start().await;
     let mut events = node.client.events().await.unwrap();

@@ -81,6 +81,7 @@ async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn chat_follow_prints_history_and_new_messages() {
     let cluster = line_of_three().await;
     let [one, _, other] = &cluster.members[..] else { panic!("three") };
@@ -110,6 +111,7 @@ async fn chat_follow_prints_history_and_new_messages() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn table_chat_is_relayed_and_failed_delivery_is_reported() {
     let mut cluster = line_of_three().await;
     let table = cluster.members[0].open_table(10_000).await;

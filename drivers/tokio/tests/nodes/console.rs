@@ -18,6 +18,7 @@ async fn interrupt(terminal: &mut Terminal) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
@@ -66,6 +67,7 @@ async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn bots_wait_for_a_human_and_players_are_named() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
@@ -143,6 +145,7 @@ async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn host_hears_of_a_full_or_expired_link_and_only_a_guest_at_a_terminal_joins_after_renewal() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

@@ -55,6 +55,7 @@ async fn post(web: SocketAddr, path: &str, secret: &str, body: Value) -> Value {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -141,6 +142,7 @@ async fn new_night_reuses_the_open_table_only_without_a_lobby() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -209,6 +211,7 @@ async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn host_turns_breaks_off_and_on_again() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -286,6 +289,7 @@ async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn play_rests_for_an_absent_page_until_a_program_sits_down() {
     let temporary = tempfile::tempdir().unwrap();
     let web = free_place();

@@ -1,5 +1,5 @@
 //! Real commands are traced, and then started again from the states that a power cut can leave of
-//! their files. `cargo test` starts a sample of the states, and `.ci/long crashes` all.
+//! their files. `cargo test-all` starts a sample of the states, and `.ci/long crashes` all.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ use crate::sampling;
 const LINK: &str = "ticket3";
 /// The page would take a third of each start.
 const NO_PAGE: &str = "off";
-/// The number of states of a scenario that `cargo test` starts.
+/// The number of states of a scenario that `cargo test-all` starts.
 const SAMPLE: usize = 4;
 /// A point with more combinations than this is covered by its single deviations.
 const COMBINATIONS: usize = 1;
@@ -286,6 +286,7 @@ fn borrowed(words: &[String]) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn first_night_survives_every_power_cut() {
     let mut computer = Computer::new(NO_PAGE, &["--private", "--api", &free_place()]);
     let host = computer.host().await;
@@ -305,6 +306,7 @@ async fn first_night_survives_every_power_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn validator_change_survives_every_power_cut() {
     let mut computer = Computer::new(NO_PAGE, &[]);
     let (host, listen) = (computer.host().await, free_place());
@@ -355,6 +357,7 @@ async fn assert_return_survives(computer: Computer, command: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn restore_survives_every_power_cut() {
     let computer = lost_game().await;
     fs::copy(computer.path("old/identity"), computer.path("host/identity")).unwrap();
@@ -363,6 +366,7 @@ async fn restore_survives_every_power_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn import_survives_every_power_cut() {
     let computer = lost_game().await;
     let file = computer.path("friday.game");
@@ -372,6 +376,7 @@ async fn import_survives_every_power_cut() {
 
 /// Covers the files that the other scenarios lack, without starts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn files_of_every_row_are_whole_and_durable() {
     let mut computer =
         Computer::new(&free_place(), &["--private", "--bots", "1", "--api", &free_place()]);

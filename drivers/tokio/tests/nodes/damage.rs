@@ -332,6 +332,7 @@ fn compare(network: &Network, user: &User, home: &Path, role: &str) -> Result<bo
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn doctor_and_a_start_agree_on_healthy_and_damaged_data_directories() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

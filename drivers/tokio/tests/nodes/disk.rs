@@ -29,6 +29,7 @@ fn start(data_dir: &Path, kilobytes: Option<u64>, passphrase: Option<&str>) -> P
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
@@ -57,6 +58,7 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn services_name_a_disk_error_and_recover_without_a_restart() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
@@ -111,6 +113,7 @@ async fn host_stores_its_options_rules_and_address_once_it_can() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn bot_joins_once_it_can_write_its_files() {
     let directory = tempfile::tempdir().unwrap();
     let (data_dir, log) = (directory.path().join("host"), directory.path().join("log"));
@@ -199,6 +202,7 @@ fn sealed_identity_needs_passphrase_and_restores_from_phrase() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
@@ -253,6 +257,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn snapshot_is_made_on_demand_and_refusals_are_audited() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());

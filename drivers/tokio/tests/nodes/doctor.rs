@@ -208,6 +208,7 @@ const CASES: [Case; 15] = [
 ];
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn doctor_diagnoses_broken_setups_and_passes_healthy_ones() {
     let directory = tempfile::tempdir().unwrap();
     let sound = validator(directory.path());
@@ -302,16 +303,18 @@ fn bug_report_has_the_listed_files_and_no_secrets() {
 fn advice_to_install_a_feature_keeps_those_of_the_build() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
-    for (variable, value, features) in [
-        ("BITCRAPS_BLUETOOTH", "on", "--features internet,bluetooth-vendored"),
-        ("BITCRAPS_BACKUP", "s3://bucket/a", "--features internet,s3"),
+    let built = if cfg!(feature = "internet") { "internet," } else { "" };
+    for (variable, value, missing) in [
+        ("BITCRAPS_BLUETOOTH", "on", "bluetooth-vendored"),
+        ("BITCRAPS_BACKUP", "s3://bucket/a", "s3"),
     ] {
         let (view, _) = examine(&home, &[(variable, value.into())]);
-        assert!(view.to_string().contains(features), "{view}");
+        assert!(view.to_string().contains(&format!("--features {built}{missing}")), "{view}");
     }
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn suspended_node_is_named_by_doctor_a_second_start_and_a_waiting_command() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());

@@ -143,6 +143,7 @@ async fn game_in_epoch_1() -> (Cluster, Bot) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn all_validators_are_replaced_during_play_and_crashes() {
     let (mut cluster, bot) = game_in_epoch_1().await;
     cluster.says(7, &["name", "anna"]).await;

@@ -67,6 +67,7 @@ async fn roll(client: &Client, table: u32) -> u64 {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn resumed_stream_has_no_gaps_or_duplicates() {
     let node = Node::start().await;
     let rules = Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() };

@@ -121,6 +121,7 @@ async fn play(alice: &Member, bert: &Member, cara: &Member) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn an_exported_hand_is_settled_as_it_was_on_the_chain() {
     let cluster = Cluster::start(3).await;
     let [alice, bert, cara] = &cluster.members[..] else { panic!("three nodes") };

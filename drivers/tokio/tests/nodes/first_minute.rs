@@ -81,6 +81,7 @@ async fn practice_prints_one_link_and_a_guest_gets_no_log_of_connections() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn dev_shows_its_table_with_names_and_its_link_in_a_small_terminal() {
     if !has("tmux", "the screen of `dev`") {
         return;
@@ -101,6 +102,7 @@ async fn dev_shows_its_table_with_names_and_its_link_in_a_small_terminal() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_commands_that_dev_prints_lead_to_a_first_roll() {
     let mut dev = Process::spawn(Command::new(BITCRAPS).arg("dev").stdout(Stdio::piped()));
     let mut lines = BufReader::new(dev.child.stdout.take().unwrap()).lines().map(Result::unwrap);

@@ -16,6 +16,7 @@ fn start(home: &Path, flags: &[&str]) -> Process {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn two_founders_reach_the_named_rules_by_following_the_advice() {
     let directory = tempfile::tempdir().unwrap();
     let [anna, ben, moved] = ["anna", "ben", "moved"].map(|name| directory.path().join(name));

@@ -31,6 +31,7 @@ async fn buy_in(host: &Terminal, seed: usize) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn every_command_gives_the_advice_that_lets_a_newcomer_in() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();

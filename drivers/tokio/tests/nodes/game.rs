@@ -18,6 +18,7 @@ async fn assert_refused(data_dir: &Path, arguments: &[&str], reason: &str) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn host_manages_a_night_and_the_standings_add_up() {
     let programs = [BITCRAPS; 2].map(PathBuf::from);
     let cluster = Cluster::with_guests(&programs, 1, |index| vec![1 - index], &[], &[]).await;

@@ -43,6 +43,7 @@ impl Player {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn one_link_pays_each_player_once_until_it_is_full_or_revoked() {
     let cluster = Cluster::begun(&[BITCRAPS.into()], |_| vec![], &[], &["--private"]).await;
     cluster.has_dice().await;

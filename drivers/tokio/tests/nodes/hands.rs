@@ -15,6 +15,7 @@ fn kind(key: &str) -> &str {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_session_is_played_as_a_dealer_would() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocol/tests/hands");
     let mut sessions = 0;

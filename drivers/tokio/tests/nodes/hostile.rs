@@ -450,6 +450,7 @@ async fn invalid_handshake_reports_a_specific_fault() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn stalled_or_slow_connection_times_out() {
     if !has_loopback_aliases() {
         return;
@@ -490,6 +491,7 @@ async fn stalled_or_slow_connection_times_out() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
     if !has_loopback_aliases() {
         return;
@@ -526,6 +528,7 @@ async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
     if !has_loopback_aliases() {
         return;
@@ -613,6 +616,7 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn denied_and_banned_peers_are_refused_and_listed() {
     if !has_loopback_aliases() {
         return;
@@ -660,6 +664,7 @@ fn same_bytes<T: Serialize + for<'a> Deserialize<'a>>(parts: &impl Serialize) ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn node_stays_healthy_under_a_message_flood() {
     if !has_loopback_aliases() {
         return;
@@ -727,6 +732,7 @@ async fn flood(
 const HONEST_SHARE_PERCENT: u32 = 10;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn honest_traffic_keeps_its_share_through_floods() {
     if !has_loopback_aliases() {
         return;
@@ -774,6 +780,7 @@ async fn honest_traffic_keeps_its_share_through_floods() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_replayed_transaction_moves_its_chips_once() {
     if !has_loopback_aliases() {
         return;
@@ -843,6 +850,7 @@ async fn a_replayed_transaction_moves_its_chips_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn equivocating_validator_is_marked_and_removed_without_a_vote() {
     if !has_loopback_aliases() {
         return;

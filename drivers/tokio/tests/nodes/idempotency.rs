@@ -114,6 +114,7 @@ async fn a_payment_whose_outcome_was_not_stored_is_found() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_light_node_finds_an_old_outcome_in_the_blocks_of_its_peer() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
     let first = pay(&player, "a", &to, 100).await.unwrap();
@@ -135,6 +136,7 @@ async fn a_light_node_finds_an_old_outcome_in_the_blocks_of_its_peer() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_refused_key_is_a_new_attempt_after_a_light_node_restarts() {
     for is_refusal_stored in [true, false] {
         let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
@@ -212,6 +214,7 @@ async fn with_refused_payment(is_light: bool) -> (Cluster, String, Client) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_lost_payment_is_unknown_until_blocks_rule_it_out() {
     for is_light in [false, true] {
         let (mut cluster, to, player) = with_refused_payment(is_light).await;

@@ -32,6 +32,7 @@ async fn mistyped_codes_are_explained_before_any_search() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn guest_joins_with_a_genesis_file_and_both_offers_follow_the_link() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

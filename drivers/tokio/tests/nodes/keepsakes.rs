@@ -58,6 +58,7 @@ async fn join(home: &Path, ticket: &str, flags: &[&str]) -> (Child, Vec<String>)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
     let released = std::env::var_os(RELEASED).map(PathBuf::from);
     let programs = vec![released.clone().unwrap_or_else(|| BITCRAPS.into()); 6];

@@ -132,6 +132,7 @@ impl Game {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn randomly_killed_validator_recovers_the_same_state() {
     let mut game = Game::start().await;
     for time in crate::sampling::sample(1..=20, 4) {
@@ -174,6 +175,7 @@ async fn states(survivors: &[Client]) -> Option<Vec<(u64, String)>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn with_two_of_four_killed_nothing_is_final_until_one_is_back() {
     let mut game = Game::start().await;
     for (first, second) in [(0, 2), (3, 1), (1, 2)] {

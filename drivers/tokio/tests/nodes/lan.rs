@@ -22,6 +22,7 @@ fn multicast_works() -> bool {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_node_on_the_local_network_is_found_and_one_on_loopback_is_not() {
     if !multicast_works() {
         return crate::skip::left_out("a network with multicast");

@@ -91,6 +91,7 @@ async fn idle_connections_leave_files_for_play_under_a_hard_limit_of_256() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn the_soft_file_limit_is_raised_and_the_history_resumes_after_a_shortage() {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
@@ -134,6 +135,7 @@ async fn the_sleep_lock_ends_with_a_killed_host() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_sleep_lock_that_fails_hangs_or_is_ignored_causes_only_a_warning() {
     let ignored = inhibitor(r#"shift 4; "$@""#) + " XDG_CURRENT_DESKTOP=XFCE";
     for setup in [inhibitor("exit 1"), inhibitor("read -r line"), ignored] {

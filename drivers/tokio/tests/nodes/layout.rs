@@ -113,6 +113,7 @@ async fn play(directory: &Path, disk: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn files_of_real_nodes_are_listed_restored_and_moved() {
     let temporary = tempfile::tempdir().unwrap();
     let at = |name: &str| temporary.path().join(name);
@@ -167,6 +168,7 @@ async fn files_of_real_nodes_are_listed_restored_and_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn closed_night_returns_with_files_that_turn_up_after_a_start() {
     let temporary = tempfile::tempdir().unwrap();
     let at = |name: &str| temporary.path().join(name);
@@ -209,6 +211,7 @@ async fn closed_night_returns_with_files_that_turn_up_after_a_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn files_that_turn_up_replace_the_options_only_before_a_start() {
     let temporary = tempfile::tempdir().unwrap();
     let at = |name: &str| temporary.path().join(name);

@@ -101,6 +101,7 @@ pub(crate) async fn plays(program: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_light_node_redeems_a_ticket_plays_is_paid_and_starts_again() {
     plays(Path::new(BITCRAPS)).await;
 }
@@ -110,6 +111,7 @@ async fn status(client: &Client) -> Option<StatusView> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn light_node_serves_only_verified_data() {
     let cluster = Cluster::start(4).await;
     let first = &cluster.members[0];

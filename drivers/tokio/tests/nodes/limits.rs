@@ -82,6 +82,7 @@ async fn streams_and_stalled_clients_do_not_lock_the_owner_out() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_busy_refusal_says_when_to_retry_and_is_not_cached() {
     overload_has_a_retry_hint(BITCRAPS.into()).await;
 }

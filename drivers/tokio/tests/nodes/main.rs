@@ -1,6 +1,6 @@
 //! Real nodes: whole processes and sockets on this machine, as people and programs use them. One
 //! program, so that it is linked once and tests that wait run beside others:
-//! `cargo test -p bitcraps-tokio --test nodes mesh::` runs those of one file.
+//! `cargo test-all --test nodes mesh::` runs those of one file.
 
 // They use Unix sockets, signals and shells. `.ci/windows` tests the Windows programs.
 #![cfg(unix)]
@@ -36,7 +36,7 @@ mod first_minute;
 mod first_rules;
 mod full_game;
 mod game;
-#[cfg(feature = "internet")]
+#[cfg(slow_tests)]
 mod gateway;
 mod group;
 mod hands;
@@ -86,6 +86,7 @@ mod successor;
 mod support;
 mod terminal;
 mod terms;
+mod tiers;
 mod tournament;
 mod validate;
 mod walkthrough;

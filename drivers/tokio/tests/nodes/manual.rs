@@ -44,6 +44,7 @@ const STREAM_LINES: usize = 1000;
 type Placeholders = BTreeMap<String, String>;
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn api_examples_match_a_real_node() {
     let directory = tempfile::tempdir().unwrap();
     let alice = directory.path().join("alice");

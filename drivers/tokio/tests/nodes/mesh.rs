@@ -47,6 +47,7 @@ async fn plays(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn line_of_five_plays_without_peer_exchange() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
     let cluster = Cluster::wired(5, before, &["--exchange", "off"]).await;
@@ -74,6 +75,7 @@ async fn relayed(member: &cluster::Member) -> (u64, f64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[expect(clippy::print_stderr, reason = "figures, for whoever asks with --nocapture")]
 async fn relays_report_hop_latency() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
@@ -92,6 +94,7 @@ async fn relays_report_hop_latency() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn ring_of_six_survives_losing_one_node() {
     let before = |index: usize| vec![(index + 5) % 6];
     let mut cluster = Cluster::wired(6, before, &["--exchange", "off"]).await;
@@ -107,6 +110,7 @@ async fn ring_of_six_survives_losing_one_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn line_reconnects_after_losing_its_middle_nodes() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
     let mut cluster = Cluster::wired(7, before, &["--links", "4"]).await;
@@ -127,6 +131,7 @@ async fn line_reconnects_after_losing_its_middle_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn inbound_only_validator_redials_after_changing_port() {
     let mut cluster = Cluster::wired(2, |index| (0..index).collect(), &[]).await;
     let stored = cluster.members[0].data_dir.join("known-validators");

@@ -12,6 +12,7 @@ use crate::cluster::{Cluster, TIMEOUT, free_place, until};
 
 /// A user who stops waiting learns that the payment may still execute, and can cancel it.
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn pending_payment_names_missing_validator_and_can_be_cancelled() {
     let mut cluster = Cluster::start(2).await;
     until("`cancel` finds the payment pending", async || pay_and_cancel(&mut cluster).await).await;
@@ -61,6 +62,7 @@ async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
 
 /// A peer that is not there is named with the reason, and the next start still looks for it.
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn unreachable_peers_are_reported_and_remembered() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("node");
@@ -112,6 +114,7 @@ async fn http_port_given_as_a_peer_is_named() {
 
 /// A peer that comes back and connects by itself is no longer called unreachable.
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn inbound_reconnect_clears_the_unreachable_status() {
     let programs = vec![BITCRAPS.into(); 2];
     let mut cluster = Cluster::begun(&programs, |index| vec![1 - index], &[], &[]).await;

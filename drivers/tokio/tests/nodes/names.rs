@@ -8,6 +8,7 @@ use crate::cli::{answer, fails};
 use crate::cluster::{CHIPS, Cluster, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn names_are_accepted_and_printed_and_a_shared_one_is_never_paid() {
     let cluster = Cluster::start(2).await;
     let [anna, bert] = &cluster.members[..] else { panic!("two members") };

@@ -121,6 +121,7 @@ fn printed<'a>(said: &'a str, label: &str) -> &'a str {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn new_computer_gets_the_private_game_back_by_typing_what_is_printed() {
     let mut desk = Desk::new();
     fs::write(desk.path("quick.json"), r#"{"window_ms": 0, "shooter_ms": 3000}"#).unwrap();
@@ -182,6 +183,7 @@ async fn new_computer_gets_the_private_game_back_by_typing_what_is_printed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn old_disk_and_export_bring_their_key_or_open_with_the_phrase() {
     let mut desk = Desk::with_game().await;
     let files = |desk: &Desk| {
@@ -215,6 +217,7 @@ async fn old_disk_and_export_bring_their_key_or_open_with_the_phrase() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn hosting_before_the_restore_leads_back_to_the_backups() {
     let mut desk = Desk::with_game().await;
     let genesis = fs::read(desk.data_dir().join("genesis")).unwrap();
@@ -269,6 +272,7 @@ async fn hosting_before_the_restore_leads_back_to_the_backups() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step() {
     let mut desk = Desk::with_game().await;
     let backups = desk.types("bitcraps backup list --target DIR", 0).await;
@@ -336,6 +340,7 @@ async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn game_that_is_taken_back_has_its_later_blocks_and_this_computers_target() {
     let mut desk = Desk::with_game().await;
     desk.types("bitcraps game export friday.game", 0).await;

@@ -188,6 +188,7 @@ pub(crate) fn chips(game: &GameView) -> Vec<(String, u64, u64, i128)> {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -285,6 +286,7 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_restart_continues_the_night_with_its_bots_and_waiting_players() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();

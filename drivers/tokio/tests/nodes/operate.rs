@@ -36,6 +36,7 @@ fn request(home: &Path, text: &str) -> UnixStream {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn node_stops_in_time_despite_open_connections() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
@@ -148,6 +149,7 @@ fn limits_and_security_levels_are_enforced() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_connection_lasts_no_longer_than_a_session_may() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
@@ -267,6 +269,7 @@ fn the_settings_say_where_they_come_from() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn four_nodes_found_a_network_and_wiped_node_rejoins() {
     let directory = tempfile::tempdir().unwrap();
     let monitors: Vec<String> = (0..4).map(|_| free_place()).collect();

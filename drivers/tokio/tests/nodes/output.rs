@@ -43,6 +43,7 @@ fn exit_code(process: &mut Process) -> Option<i32> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn node_works_and_stops_while_its_output_is_blocked() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
@@ -55,6 +56,7 @@ fn node_works_and_stops_while_its_output_is_blocked() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn dropped_lines_are_counted_and_reported_when_the_output_resumes() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("host");

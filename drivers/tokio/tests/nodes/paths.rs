@@ -306,6 +306,7 @@ fn broken_link_is_not_taken_for_lost_data() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn node_whose_journal_is_removed_stops_without_confirming() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());

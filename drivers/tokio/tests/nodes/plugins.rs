@@ -124,6 +124,7 @@ async fn assert_memory_levels_off(cluster: &Cluster, to: &str) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
     if !has_python() {
         return;
@@ -314,6 +315,7 @@ async fn chat() -> (String, mpsc::UnboundedReceiver<String>) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn webhook_posts_new_players_and_rolls() {
     if !has_python() {
         return;
@@ -348,6 +350,7 @@ async fn webhook_posts_new_players_and_rolls() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn the_player_plays_by_a_file_until_its_bankroll_is_lost() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_table(100_000).await;
@@ -382,6 +385,7 @@ async fn the_player_plays_by_a_file_until_its_bankroll_is_lost() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn stopping_a_node_terminates_even_unresponsive_plugins() {
     let mut cluster = Cluster::start(1).await;
     let plugins = "[[plugin]]\nname = 'polite'\nrun = ['sh', '-c', 'trap \"\" TERM; echo > up; cat > /dev/null; echo bye > said']\n\

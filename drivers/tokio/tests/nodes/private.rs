@@ -36,6 +36,7 @@ async fn plays(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn members_play_through_a_relay_and_change_the_key() {
     let programs = vec![PathBuf::from(BITCRAPS); 4];
     let middle = free_place();

@@ -86,6 +86,7 @@ async fn light_node_meets_demands_and_declares_skipped_blocks() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn full_node_meets_demands_until_it_is_cut_off() {
     let mut cluster = demands_are_met(BITCRAPS.into(), &[]).await;
     let (client, home) = (cluster.members[1].client.clone(), cluster.members[1].data_dir.clone());

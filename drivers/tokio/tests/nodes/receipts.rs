@@ -152,6 +152,7 @@ fn play(directory: &Path) -> (PathBuf, PathBuf) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn both_verifiers_accept_live_receipts_and_reject_tampering() {
     let directory = tempfile::tempdir().unwrap();
     let (receipts, state) = play(directory.path());

@@ -135,6 +135,7 @@ const RELEASES: [Release; 7] = [
 ];
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn data_of_every_release_keeps_its_balances_and_plays_on() {
     for Release { version, nodes, balances, backup_root, backup_balances, .. } in RELEASES {
         println!("release {version}");
@@ -170,6 +171,7 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
 
 /// Backups up to 0.4.0 hold neither a private game's key nor its link's secret.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn released_backups_restore_and_report_unknown_privacy() {
     for Release { version, backup_balances, .. } in &RELEASES[2..4] {
         let directory = unpack(version);
@@ -184,6 +186,7 @@ fn released_backups_restore_and_report_unknown_privacy() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn released_export_imports_and_its_link_completes_a_released_backup() {
     let directory = unpack("0.4.0");
     let [imported, restored] = ["imported", "restored"].map(|name| directory.path().join(name));
@@ -210,6 +213,7 @@ fn released_export_imports_and_its_link_completes_a_released_backup() {
 
 /// Since 0.5.0, backups and exports hold a game's secrets and the host's record of its nights.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn released_season_returns_whole_from_its_directory_backup_and_export() {
     let directory = unpack("0.5.0");
     let [original, restored, imported] =
@@ -271,6 +275,7 @@ fn assert_block_was_requested(data_dir: &Path, height: u64) {
 
 /// Since 0.6.0, an export can be encrypted, and a night's record has latecomers and received chips.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn released_places_and_settings_return_from_a_backup_and_an_encrypted_export() {
     let directory = unpack("0.6.0");
     let [original, restored, imported] =

@@ -52,6 +52,7 @@ async fn follow_advice(home: &Path, hosting: &[&str], cause: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn game_survives_a_deleted_journal_and_a_move() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -188,6 +189,7 @@ fn said_by(home: &Path, arguments: &[&str]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn private_game_returns_from_its_second_disk() {
     let laptop = Laptop::new();
     let Laptop { home, second, .. } = &laptop;
@@ -230,6 +232,7 @@ async fn private_game_returns_from_its_second_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn every_command_gives_an_old_copy_the_same_next_step() {
     let laptop = Laptop::new();
     let Laptop { home, second, .. } = &laptop;
@@ -301,6 +304,7 @@ async fn every_command_gives_an_old_copy_the_same_next_step() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn outdated_export_is_warned_of_and_gives_way_to_a_newer_one() {
     let laptop = Laptop::new();
     let directory = laptop.temporary.path();

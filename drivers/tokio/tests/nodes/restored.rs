@@ -19,6 +19,7 @@ async fn reaches_view(home: &Path, view: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn returning_nodes_explain_a_restore_and_continue_after_a_reset() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
@@ -84,6 +85,7 @@ async fn returning_nodes_explain_a_restore_and_continue_after_a_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn newcomer_that_met_a_lost_branch_joins_again_by_itself() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

@@ -16,6 +16,7 @@ fn next_bet(point: &Value) -> &'static str {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn every_bet_right_after_a_roll_is_taken_by_command() {
     let node = Node::start().await;
     node.open_table().await;
@@ -33,6 +34,7 @@ async fn every_bet_right_after_a_roll_is_taken_by_command() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn every_bet_right_after_a_roll_is_taken_over_http() {
     let node = Node::start().await;
     let table = node.open_table().await;
@@ -58,6 +60,7 @@ async fn every_bet_right_after_a_roll_is_taken_over_http() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn roll_output_and_seat_show_the_same_winnings() {
     let node = Node::start().await;
     let table = node.open_table().await;

@@ -62,6 +62,7 @@ async fn redeem(web: &str, device: u8, code: &str) -> Result<Value, String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn code_yields_the_ticket_only_while_the_invitation_is_valid() {
     let directory = tempfile::tempdir().unwrap();
     let host = Host::start(directory.path(), &["--private"]).await;

@@ -15,7 +15,7 @@ use crate::cli::BITCRAPS;
 use crate::cluster::{Cluster, Member, TIMEOUT, until};
 use crate::process::send_sigterm;
 
-/// The light program, of the same profile as the usual one. `cargo test --workspace` has built it;
+/// The light program, of the same profile as the usual one. A whole `cargo test` has built it;
 /// where it is missing or older than its sources, it is built here.
 async fn light() -> PathBuf {
     static BUILT: OnceCell<PathBuf> = OnceCell::const_new();
@@ -45,22 +45,12 @@ fn is_new(program: &Path) -> bool {
 async fn build() -> PathBuf {
     let directory = Path::new(BITCRAPS).parent().unwrap();
     let mut cargo = Command::new(env!("CARGO"));
-    // `program` is the test of `bitcraps-smol`. With the workspace and `main`, which shares its
-    // parser with the derive macros, cargo reuses the core that `cargo test --workspace` has built.
-    cargo.args([
-        "test",
-        "--quiet",
-        "--no-run",
-        "--workspace",
-        "--test",
-        "program",
-        "--test",
-        "main",
-    ]);
-    cargo
-        .arg("--target-dir")
-        .arg(directory.parent().unwrap())
-        .current_dir(env!("CARGO_MANIFEST_DIR"));
+    cargo.arg(if cfg!(slow_tests) { "test-all" } else { "test" });
+    // `program` is the test of `bitcraps-smol`. At the root and with `main`, which shares its
+    // parser with the derive macros, cargo reuses the core that it has built for this test.
+    cargo.args(["--quiet", "--no-run", "--test", "program", "--test", "main"]);
+    cargo.arg("--target-dir").arg(directory.parent().unwrap());
+    cargo.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."));
     // Cargo sets these for a test, and would compile `ring` and all its users again for them.
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|it| name.to_string_lossy().starts_with(it))
@@ -139,11 +129,12 @@ fn resident(member: &Member) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn nodes_of_both_programs_play_with_equal_roots() {
     play(20).await;
 }
 
-/// `cargo test --release -p bitcraps-tokio --test nodes smol:: -- --ignored --nocapture`
+/// `cargo test --release -p bitcraps-tokio --test nodes a_hundred_rolls -- --ignored --nocapture`
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes where it is not optimised"]
 async fn nodes_of_both_programs_play_a_hundred_rolls_with_equal_roots() {
@@ -151,6 +142,7 @@ async fn nodes_of_both_programs_play_a_hundred_rolls_with_equal_roots() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn light_node_plays_on_smol() {
     crate::light::plays(&light().await).await;
 }
@@ -161,6 +153,7 @@ async fn idempotency_keys_work_on_smol() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn limits_work_on_smol() {
     crate::limits::owner_gets_through(light().await).await;
     crate::limits::overload_has_a_retry_hint(light().await).await;
@@ -195,6 +188,7 @@ async fn bad_requests_get_typed_errors_on_smol() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn stalled_api_clients_time_out_without_blocking_others() {
     for program in [usual(), light().await] {
         let mut cluster = single_validator(program.clone()).await;
@@ -224,6 +218,7 @@ async fn stalled_api_clients_time_out_without_blocking_others() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn smol_shutdown_ends_streams_and_stalled_requests() {
     let mut cluster = single_validator(light().await).await;
     let member = &cluster.members[0];

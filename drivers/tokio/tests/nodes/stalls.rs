@@ -105,6 +105,7 @@ impl SlowDisk {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
     let disk = SlowDisk::start(Duration::from_secs(3600));
     disk.assert_is_named();
@@ -121,6 +122,7 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn slow_disk_is_named() {
     let disk = SlowDisk::start(Duration::from_millis(600));
     block_until("the syncs count as slow", || {
@@ -159,6 +161,7 @@ fn right_clock_is_not_blamed_for_block_time_that_is_ahead() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn absent_validators_are_named() {
     let mut cluster = Cluster::start(4).await;
     let home = cluster.members[0].data_dir.clone();

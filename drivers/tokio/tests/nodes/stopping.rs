@@ -54,6 +54,7 @@ async fn interrupt(host: &mut Terminal) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn ctrl_c_ends_the_wait_for_a_hanging_target() {
     let directory = tempfile::tempdir().unwrap();
     let target = directory.path().join("anna's nas").display().to_string();
@@ -89,6 +90,7 @@ async fn ctrl_c_ends_the_wait_for_a_hanging_target() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn game_that_is_killed_during_the_wait_is_restored_and_joined_at_once() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

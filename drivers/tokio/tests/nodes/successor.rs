@@ -33,6 +33,7 @@ fn heirs(succession: &mut Succession) -> &mut Vec<Heir> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     let mut cluster = Cluster::start(4).await;
     cluster.comes_to(1).await;
@@ -221,6 +222,7 @@ fn refuses_every_forgery(honest: &Succession, founder: PeerId, victim: PeerId) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn full_genesis_is_inherited_from_a_snapshot_and_overflows_by_its_smallest_accounts() {
     let directory = tempfile::tempdir().unwrap();
     let (home, _) = one_validator(directory.path());

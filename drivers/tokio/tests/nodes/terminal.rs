@@ -173,6 +173,7 @@ async fn a_pipe_gets_lines_and_gives_commands() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn terminals_go_from_the_lobby_to_a_rematch() {
     if !has("tmux", "a night in terminals") {
         return;
@@ -234,6 +235,7 @@ async fn terminals_go_from_the_lobby_to_a_rematch() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn guest_chooses_a_name_and_sees_the_standings_while_the_host_has_stopped() {
     if !has("tmux", "a stop of the host in a terminal") {
         return;
@@ -263,6 +265,7 @@ async fn guest_chooses_a_name_and_sees_the_standings_while_the_host_has_stopped(
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     let directory = tempfile::tempdir().unwrap();
     let hosting = format!("host --buy-in 500 --no-qr --web off --listen {}", free_place());

@@ -269,6 +269,7 @@ proptest! {
     })]
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn renewals_keep_their_terms_and_admit_no_stranger(steps in vec(step(), 5..9)) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         runtime.unwrap().block_on(follow(steps));
@@ -319,6 +320,7 @@ async fn refused_terms_create_no_network() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn retry_with_the_same_key_opens_no_places_and_an_expired_link_says_so() {
     let host = Hosting::start("").await;
     let invite = "invite --group --players 1 --idempotency-key a";
@@ -341,6 +343,7 @@ async fn retry_with_the_same_key_opens_no_places_and_an_expired_link_says_so() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     let mut host = Hosting::start("--buy-in 500 --betting-time 0").await;
     let ben = host.guest("ben").await;
@@ -386,6 +389,7 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn approval_survives_a_restore_and_unseats_strangers() {
     let mut host = Hosting::start("").await;
     let home = host.terminal.home.clone();
@@ -418,6 +422,7 @@ fn advised(line: &str) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn printed_command_brings_back_the_last_nights_rules() {
     let mut host = Hosting::start("--rules crapless --min 5").await;
     let rules =
@@ -435,6 +440,7 @@ async fn printed_command_brings_back_the_last_nights_rules() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn host_with_guests_is_told_to_back_up_and_the_second_disk_keeps_up() {
     let mut host = Hosting::start("--bots 1 --lobby").await;
     host.wait_for_player().await;
@@ -469,6 +475,7 @@ async fn host_with_guests_is_told_to_back_up_and_the_second_disk_keeps_up() {
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn backups_resume_when_their_disk_returns() {
     let place = tempfile::tempdir().unwrap();
     let [link, disk, away] = ["link", "disk", "away"].map(|name| place.path().join(name));

@@ -74,6 +74,7 @@ async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_crash() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();

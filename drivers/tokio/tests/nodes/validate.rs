@@ -25,6 +25,7 @@ async fn reaches(client: &Client, stage: ApplicationStage) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn applicant_is_declined_withdraws_restarts_and_is_confirmed() {
     let cluster = Cluster::start(1).await;
     cluster.comes_to(1).await;

@@ -26,6 +26,7 @@ pub(crate) fn wait_for_first_upgrade(data_dir: &Path) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     let directory = tempfile::tempdir().unwrap();
     let home = |name: &str| -> PathBuf { directory.path().join(name) };
@@ -169,12 +170,16 @@ fn a_whole_network_plays_in_one_command_inside_one_process_and_in_many() {
         for bytes in ["sent", "journal"].map(|it| &report["figures"]["bytes_per_block"][it]) {
             assert!((500..50_000).contains(&bytes.as_u64().unwrap()), "{out}");
         }
+        let is_debug =
+            BITCRAPS.ends_with("/debug/bitcraps") || BITCRAPS.ends_with("/full/bitcraps");
+        assert_eq!(report["figures"]["debug_build"], is_debug, "{out}");
         assert_eq!(report["chips_conserved"], true, "{out}");
         assert_eq!(report["problems"], serde_json::json!([]), "{out}");
     }
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn clients_of_a_host_are_told_the_truth_across_a_power_cut() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut command = Command::new(BITCRAPS);

@@ -31,6 +31,7 @@ fn wrapped(text: &str, width: usize) -> String {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_host_and_a_guest_type_as_people_do() {
     let directory = tempfile::tempdir().unwrap();
     let (host, _) = one_validator(directory.path());
@@ -104,6 +105,7 @@ fn odds_show_only_stakes_that_a_table_takes() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_limit_that_looks_rounded_is_used_with_a_warning() {
     let directory = tempfile::tempdir().unwrap();
     let (host, _) = one_validator(directory.path());
@@ -209,6 +211,7 @@ fn a_bankroll_below_the_first_bet_never_reaches_the_goal() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn commands_default_to_the_table_of_the_seat_or_the_only_one() {
     let directory = tempfile::tempdir().unwrap();
     let (home, _) = one_validator(directory.path());

@@ -222,6 +222,7 @@ fn small_networks_and_single_restores_play_after_any_restarts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nobody_jumps_alone_unless_offers_are_forgotten() {
     for model in [model(2, 1, 1), model(2, 2, 0), model(3, 0, 1), model(3, 1, 0), model(4, 0, 0)] {
         let model = Model { forgets: false, ..model };
@@ -230,6 +231,7 @@ fn nobody_jumps_alone_unless_offers_are_forgotten() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_operators_step_always_helps_even_if_one_validator_stops() {
     for restored in 2..=4 {
         let model = model(restored, 4 - restored, 0);
@@ -243,6 +245,7 @@ fn the_operators_step_always_helps_even_if_one_validator_stops() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_restored_quorum_reuses_no_view_unless_a_restart_ends_the_doubt() {
     for model in [model(2, 0, 0), model(3, 1, 0), model(4, 0, 0)] {
         assert!(!model.reuses_views(), "{model:?}");

@@ -71,6 +71,7 @@ fn sets_follow_one_another_on_one_chain() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn epoch_change_survives_all_nodes_crashing_at_any_point() {
     for moment in sample(0..24, 3) {
         let mut cluster = cluster(2);
@@ -135,6 +136,7 @@ fn lagging_node_accepts_end_with_several_closing_blocks() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn journal_loss_during_epoch_change_causes_no_equivocation() {
     for moment in sample(0..16, 3) {
         let sets = vec![vec![0, 1, 2, 3], vec![1, 2, 3, 4, 5, 6, 7], vec![0, 2, 4, 5]];
@@ -178,12 +180,14 @@ fn forget_the_next_epoch(flaws: Flaws) {
 
 #[cfg(feature = "simulation")]
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn closing_blocks_do_not_prove_journal_completeness() {
     forget_the_next_epoch(Flaws::NONE);
 }
 
 #[cfg(feature = "simulation")]
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[should_panic(expected = "Finalize")]
 fn trusting_closing_blocks_causes_equivocation() {
     forget_the_next_epoch(Flaw::ClosingForgives.into());

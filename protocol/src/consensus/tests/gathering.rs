@@ -23,6 +23,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const HOP: Duration = Duration::from_millis(10);
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn aggregation_cuts_messages_at_the_same_block_rate() {
     let run = |mut cluster: ConsensusCluster<'_>| {
         let messages = &*Box::leak(Box::new(Cell::new(0)));
@@ -126,6 +127,7 @@ fn fail_first_view(deaf: Range<u64>, selective: Option<u64>) -> (usize, Time) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nullify_votes_are_broadcast_only_if_three_aggregators_fail() {
     let (votes, ended) = fail_first_view(2..4, None);
     assert!(votes < 6 * 64, "{votes}");
@@ -160,6 +162,7 @@ fn slow_validators_keep_their_turn_to_lead() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn next_leader_aggregates_for_an_absent_one() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 3);
     cluster.network = Box::new(|from, to, _, _| (from != 3 && to != 3).then_some(HOP));
@@ -172,6 +175,7 @@ fn next_leader_aggregates_for_an_absent_one() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn silent_aggregator_costs_only_a_timeout() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 4);
     cluster.network = Box::new(|from, _, message, _| {
@@ -205,6 +209,7 @@ fn invalid_aggregate_is_blamed_on_its_sender() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn twin_aggregators_do_not_break_agreement(seed in any::<u64>(), loss in 0u64..30) {
         let mut cluster = ConsensusCluster::gathering(7, &[1, 4], seed);
         let rng = &*Box::leak(Box::new(RefCell::new(Rng::new([7; 32]))));

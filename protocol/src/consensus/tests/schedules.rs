@@ -14,6 +14,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const HOP: Duration = Duration::from_millis(10);
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nodes_of_every_small_network_agree_on_block_after_block() {
     for n in 1..=7 {
         let mut cluster = ConsensusCluster::new(n, &[], 1);
@@ -27,6 +28,7 @@ fn nodes_of_every_small_network_agree_on_block_after_block() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn f_silent_validators_do_not_stop_the_others() {
     for (n, silent) in [(4, 1), (7, 2), (10, 3)] {
         let mut cluster = ConsensusCluster::new(n, &[], 2);
@@ -57,6 +59,7 @@ fn partition_without_quorum_halts_finality_until_healed() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn hundreds_of_failed_views_leave_two_certificates_and_bounded_memory() {
     let mut cluster = ConsensusCluster::new(4, &[], 4);
     cluster.network = Box::new(|_, _, message, _| {
@@ -99,6 +102,7 @@ fn a_validator_that_lost_its_links_catches_up() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn all_validators_may_crash_at_once_at_any_moment() {
     for moment in 0..60 {
         let mut cluster = ConsensusCluster::new(4, &[], 6);
@@ -112,6 +116,7 @@ fn all_validators_may_crash_at_once_at_any_moment() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_validator_without_its_journal_votes_again_and_contradicts_nothing() {
     for moment in 0..25 {
         let mut cluster = ConsensusCluster::new(4, &[], 7);
@@ -200,6 +205,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 8, ..ProptestConfig::default() })]
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn random_faults_cause_no_disagreement_or_accusation(n in 2usize..=7, seed in any::<u64>()) {
         let cluster = storm(n, &[], seed);
         cluster.assert_agreement(&[]);
@@ -207,6 +213,7 @@ proptest! {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn f_twins_preserve_agreement_and_only_they_are_accused(
         f in 1usize..=2, seed in any::<u64>()
     ) {

@@ -54,6 +54,7 @@ fn block_requests_beyond_the_rate_limit_are_dropped_for_that_neighbour_only() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn requests_from_an_earlier_epoch_are_rate_limited_too() {
     let mut node = ready(3);
     node.skip_to_end(decided(closing(1), 3));

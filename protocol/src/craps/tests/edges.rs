@@ -254,6 +254,7 @@ fn multiples(variant: &str, dark: bool) -> PerNumber<Ratio> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_published_edge_is_what_the_engine_plays_exactly() {
     let mut known: BTreeMap<(String, String), Odds> = BTreeMap::new();
     let mut rows = 0;
@@ -333,6 +334,7 @@ fn own_bets_cost_two_percent_of_the_chance_to_lose() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn no_preset_has_a_bet_that_favours_the_player() {
     let nothing = Fraction::new(0, 1);
     for rules in Rules::PRESETS.map(|name| Rules::preset(name).unwrap()) {

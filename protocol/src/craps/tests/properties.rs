@@ -67,6 +67,7 @@ proptest! {
     #![proptest_config(cases(crate::testing::sampling::choose(96, 256)))]
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn chips_are_conserved_and_the_bank_can_always_pay(
         rules in any_rules(),
         bank in prop_oneof![1..=3000u64, 1_000_000..=1_000_001u64],
@@ -79,6 +80,7 @@ proptest! {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn results_are_independent_of_player_ids(
         rules in any_rules(),
         bank in 1..=5000u64,
@@ -270,6 +272,7 @@ fn small_layout(rules: &Rules, point: Option<Number>, bets: &[(u8, Bet, u64)]) -
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[expect(clippy::print_stdout, reason = "the slack is worth reading, and nothing depends on it")]
 fn no_sequence_of_dice_needs_more_than_the_reserve() {
     let mut runner = TestRunner::new(cases(96));

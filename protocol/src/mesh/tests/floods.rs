@@ -188,6 +188,7 @@ fn replayed_gossip_attempts_are_rate_limited() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn new_messages_earn_a_duplicate_allowance() {
     let siege = Siege::new(LinkKind::Stream).withstands("news, each five times", |siege, round| {
         for number in 0..60 {
@@ -249,6 +250,7 @@ fn digests_within_the_budget_cause_no_ban() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn graft_responses_are_bounded() {
     let siege = Siege::new(LinkKind::Stream);
     let body = |number: u8| {

@@ -44,6 +44,7 @@ fn assert_hears_everything(crowd: &mut Crowd, speakers: &[usize]) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn one_seed_node_yields_a_bounded_overlay() {
     let config = Config { links: 9, ..Config::default() };
     let mut crowd = gather(60, 0, config.clone());
@@ -61,6 +62,7 @@ fn one_seed_node_yields_a_bounded_overlay() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_are_all_linked_with_one_another() {
     let mut crowd = gather(40, 20, Config { links: 24, ..Config::default() });
     let neighbours = crowd.neighbours();
@@ -142,6 +144,7 @@ fn guests_return_to_their_host_within_three_seconds_even_if_they_have_each_other
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn partitioned_validators_with_full_views_reconnect() {
     let mut crowd = gather(24, 24, Config { links: 5, ..Config::default() });
     let is_cut = |one: usize, other: usize| one % 2 != other % 2;

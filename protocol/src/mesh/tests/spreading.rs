@@ -140,6 +140,7 @@ impl Bar {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn gossip_has_low_redundancy_and_few_hops() {
     // The bound on hops is for a large network.
     let mut bar = Bar::with_links(300, 1, |_| Conduct::Honest, LinkKind::Stream, 0);
@@ -153,6 +154,7 @@ fn gossip_has_low_redundancy_and_few_hops() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_fifth_of_all_datagrams_may_be_lost() {
     let mut bar = Bar::with_links(nodes(), 7, |_| Conduct::Honest, LinkKind::Datagram, 20);
     bar.talk(40, |_| {});
@@ -162,6 +164,7 @@ fn a_fifth_of_all_datagrams_may_be_lost() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn gossip_survives_churn() {
     let mut bar = Bar::new(2, |_| Conduct::Honest);
     bar.talk(100, |_| {});
@@ -193,6 +196,7 @@ fn gossip_survives_churn() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn gossip_crosses_a_healed_partition() {
     let mut bar = Bar::new(3, |_| Conduct::Honest);
     bar.talk(50, |_| {});
@@ -219,6 +223,7 @@ fn gossip_crosses_a_healed_partition() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn gossip_survives_a_third_of_hostile_relays() {
     for (seed, conduct) in [(4, Conduct::BlackHole), (5, Conduct::Tamper), (6, Conduct::Poison)] {
         let conduct = |node| if node % 3 == 0 { conduct } else { Conduct::Honest };

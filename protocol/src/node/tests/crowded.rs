@@ -34,6 +34,7 @@ fn crowded_network(accounts: u32) -> Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_bucket_of_120_000_accounts_is_restored_fetched_and_proved() {
     let mut net = crowded_network(120_000);
     assert!(net.hosts[0].journal.iter().all(|record| record.bytes.len() < 64 * 1024));
@@ -57,6 +58,7 @@ fn a_bucket_of_120_000_accounts_is_restored_fetched_and_proved() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn legacy_single_record_bucket_is_restored() {
     let mut net = crowded_network(100_000);
     let root = net.node(0).state().root();
@@ -77,6 +79,7 @@ fn legacy_single_record_bucket_is_restored() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn requests_for_a_crowded_bucket_in_bulk_are_throttled() {
     let mut net = crowded_network(12_000);
     net.start(1);

@@ -213,6 +213,7 @@ fn a_distant_leader_is_not_skipped_for_one_failed_view() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_healthy_hour_has_no_fault_and_no_stall() {
     for validators in [1, 4] {
         let mut net = diagnosed(validators, 1);
@@ -282,6 +283,7 @@ fn a_restart_of_a_sole_validator_is_a_jump_and_no_failure() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn unpolled_diagnostics_are_bounded_and_counted() {
     let mut net = diagnosed(4, 0);
     net.crash(3);

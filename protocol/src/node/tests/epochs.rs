@@ -128,6 +128,7 @@ fn greetings_are_repeated_only_until_both_have_arrived() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn state_sync_spans_epochs_and_survives_restart() {
     let mut net = Network::validators(4).players(3).rules(rules::FIRST).build();
     net.config.snapshots =
@@ -168,6 +169,7 @@ fn state_sync_spans_epochs_and_survives_restart() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_node_offline_during_validator_and_key_changes_learns_both() {
     let mut net = Network::validators(4).players(3).build();
     for host in &mut net.hosts {
@@ -237,6 +239,7 @@ fn operations_of_newer_rules_are_not_relayed_under_the_original_rules() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nodes_begin_at_checkpoints_and_fetch_states_in_later_epochs() {
     let mut net = Network::validators(4).players(2).build();
     net.config.snapshots =
@@ -276,6 +279,7 @@ fn nodes_begin_at_checkpoints_and_fetch_states_in_later_epochs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_table_survives_the_replacement_of_all_validators() {
     let mut net = playing(rules::NEWEST, 4);
     for index in 4..8 {
@@ -357,6 +361,7 @@ fn is_marked(net: &mut Network) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn among_many_validators_only_the_next_leaders_accuse() {
     let mut net = Network::validators(17).start();
     net.await_dice_key();
@@ -371,6 +376,7 @@ fn among_many_validators_only_the_next_leaders_accuse() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_only_holder_of_evidence_does_not_wait_for_its_turn_to_lead() {
     let mut net = Network::validators(31).start();
     net.await_dice_key();

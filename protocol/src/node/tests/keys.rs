@@ -121,6 +121,7 @@ fn a_late_dealer_delays_only_the_dice() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn key_generation_survives_a_crash_of_all_nodes_at_any_point() {
     for moment in crate::testing::sampling::sample(0..16, 3) {
         let mut net = Network::generating_key(4, 0..4);

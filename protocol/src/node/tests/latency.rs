@@ -177,6 +177,7 @@ fn blocks_for_backlog(transport: Option<u8>) -> Vec<u32> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn blocks_grow_under_a_backlog_unless_a_link_is_a_radio() {
     let grown = blocks_for_backlog(None);
     let small = blocks_for_backlog(Some(Endpoint::BLUETOOTH));

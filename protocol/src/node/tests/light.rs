@@ -343,6 +343,7 @@ proptest! {
     /// The transactions that a light node reports as done have moved their chips, and no others
     /// have.
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn exactly_the_transactions_reported_as_done_move_chips(
         steps in prop::collection::vec(step(), 1..24),
         are_old: bool,

@@ -143,6 +143,7 @@ fn longest_roll_around_a_change(net: &mut Network, join: &[usize]) -> Duration {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn play_is_quick_again_after_a_loss_of_quorum() {
     for loss in [Loss::Crash, Loss::Cut, Loss::CutWhileBusy] {
         for (down, away) in sample(pairs(), 5) {
@@ -164,6 +165,7 @@ fn a_new_node_catches_up_without_waiting_for_a_status() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn dice_do_not_wait_for_a_validator_that_is_long_gone() {
     for validators in [4, 7] {
         let longest = longest_roll_around_a_change(&mut with_long_absence(validators), &[]);
@@ -172,6 +174,7 @@ fn dice_do_not_wait_for_a_validator_that_is_long_gone() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_that_have_just_started_know_who_is_long_gone() {
     const NEWCOMER: usize = 4;
     let mut net = with_long_absence(4);
@@ -183,6 +186,7 @@ fn validators_that_have_just_started_know_who_is_long_gone() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_needed_voter_of_an_older_release_delays_only_the_dice() {
     for old in sample(0..3, 2) {
         let mut net = with_long_absence(4);

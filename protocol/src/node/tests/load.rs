@@ -84,6 +84,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn unfunded_transfers_do_not_block_other_transactions() {
     let mut net = Network::validators(4).players(1).start();
     let keys = net.accounts(70, 1);
@@ -129,6 +130,7 @@ fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_full_mempool_has_room_for_a_change_of_validators() {
     let mut net = Network::validators(4).players(1).start();
     let keys = net.accounts(65, 500);
@@ -165,6 +167,7 @@ fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn unfunded_validator_has_a_proposal_quota_under_load() {
     let mut net = Network::validators(4).players(1).start();
     let key = net.accounts(1, 1).remove(0);
@@ -302,6 +305,7 @@ fn timers_that_start_after_a_pause_get_their_full_time() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_rate_limited_account_is_reported_and_causes_no_view_timeouts() {
     let mut net = Network::validators(4).players(1).start();
     let to = net.address(OUTSIDER);

@@ -264,6 +264,7 @@ const fn star(one: usize, other: usize) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_node_behind_a_relay_catches_up_over_circuits() {
     let mut net = Network::private(star);
     net.start_all(0..3);
@@ -426,6 +427,7 @@ fn gossip_from_a_relay_is_dropped_while_it_is_over_budget() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn relay_rate_limits_tiny_gossip() {
     let mut net = Network::private(star);
     net.start(0);

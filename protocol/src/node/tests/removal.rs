@@ -33,6 +33,7 @@ fn submit_as_dealer(net: &mut Network, operation: Operation) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_remove_the_dealer_of_a_frozen_roll_by_themselves() {
     let mut net = with_stranded_roll(rules::REDRAW);
     // A restart restores the default.
@@ -53,6 +54,7 @@ fn validators_remove_the_dealer_of_a_frozen_roll_by_themselves() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_validator_with_removal_turned_off_waits_for_its_operator() {
     let mut net = stranded(&[0, 1]);
     net.run_for(3 * MINUTE);
@@ -67,6 +69,7 @@ fn a_validator_with_removal_turned_off_waits_for_its_operator() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_dealer_can_neither_stall_its_removal_nor_remove_others() {
     let mut net = stranded(&HONEST);
     let changes = [change(&net, &[DEALER, VICTIM], &[]), change(&net, &[], &[])];
@@ -83,6 +86,7 @@ fn the_dealer_can_neither_stall_its_removal_nor_remove_others() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_proposal_of_the_operator_takes_precedence_for_ten_minutes() {
     let mut net = stranded(&HONEST);
     let own = change(&net, &[DEALER, 1], &[]);
@@ -95,6 +99,7 @@ fn a_proposal_of_the_operator_takes_precedence_for_ten_minutes() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn removal_is_left_to_operators_if_more_than_f_validators_would_leave() {
     let mut net = stranded(&HONEST);
     // Two processes with one key, which need not be malice.

@@ -56,6 +56,7 @@ fn snapshots(net: &Network, index: usize) -> Vec<Height> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_newcomer_fetches_the_newest_state_and_follows_from_there() {
     let mut net = old_network(1, 150);
     let goal = net.node(0).status().height;
@@ -96,6 +97,7 @@ fn pruned_peer_forces_state_sync() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_requested_snapshot_is_served_if_the_blocks_below_it_are_gone() {
     // Without and with an older regular snapshot.
     for (interval, height) in [(1024, 1), (32, 33)] {
@@ -217,6 +219,7 @@ fn votes(net: &Network, index: usize) -> BTreeMap<(View, u8), BTreeSet<Vec<u8>>>
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_validator_started_at_a_checkpoint_does_not_contradict_earlier_votes() {
     let mut net = old_network(1, 50);
     for _ in 0..24 {

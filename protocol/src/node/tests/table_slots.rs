@@ -43,6 +43,7 @@ fn start_game(net: &mut Network, host: usize) -> TableId {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_guest_cannot_take_the_last_table_slots() {
     let mut net = Network::validators(1).players(2).build();
     net.config.openings.burst = OPEN_TABLES.into();

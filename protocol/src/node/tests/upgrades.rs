@@ -55,6 +55,7 @@ fn new_network_falls_back_to_rules_2() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_newest_rules_wait_for_an_outdated_validator() {
     for supported in [rules::RECONFIGURATION, rules::HOSTED, rules::REDRAW] {
         let mut net = Network::validators(4).rules(rules::FIRST).start();

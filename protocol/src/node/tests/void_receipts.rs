@@ -107,6 +107,7 @@ fn dice_of(proven: &Proven) -> Option<Dice> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_nodes_reject_the_void_receipt_of_a_redrawn_roll() {
     let (mut net, void) = with_void_receipt();
     assert_eq!(query(&mut net, &void), Err(QueryError::Lack(Unavailable::Unsettled)));
@@ -122,6 +123,7 @@ fn light_nodes_reject_the_void_receipt_of_a_redrawn_roll() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn subscribers_reject_the_void_receipt_of_a_redrawn_roll() {
     let (mut net, void) = with_void_receipt();
     let table = [StateKey::Table(TABLE)];
@@ -135,6 +137,7 @@ fn subscribers_reject_the_void_receipt_of_a_redrawn_roll() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn verification_reports_that_a_receipt_alone_cannot_exclude_a_redraw() {
     let has_caveat = |net: &Network, receipt: &Receipt| {
         let verdict = receipt.verify(Trust::Genesis(&net.genesis), &Asked::default());

@@ -641,6 +641,7 @@ pub(super) mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_drawn_network_is_fitted_to_the_flags() {
         for seed in 0..200 {
             let drawn = |line: &str| {

@@ -122,6 +122,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_seed_redraws_a_frozen_roll() {
         let net = after_empty_change(FROZEN);
         assert_eq!((net.node(VICTIM).validators().0.len(), net.round().0), (3, 2));

@@ -30,11 +30,13 @@ fn increment(moment: &Moment, path: &str) -> Change {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_corpus_breaks_no_rule() {
     assert!(TARGET.replay_sample(12) > 0);
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_sample_of_the_sweep_breaks_no_rule() {
     let inputs = moments().sweep(step(23));
     assert!(inputs.len() > 1_000);
@@ -42,6 +44,7 @@ fn a_sample_of_the_sweep_breaks_no_rule() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_kind_of_message_reaches_every_role_that_handles_it() {
     let listed = BTreeSet::from_iter(KINDS.iter().map(|(kind, _)| *kind));
     assert_eq!(listed, BTreeSet::from_iter(Message::kinds()));
@@ -61,6 +64,7 @@ fn every_kind_of_message_reaches_every_role_that_handles_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_changed_message_is_accepted_only_if_it_is_signed_again() {
     for (situation, kind, path) in [
         (0, "Transaction", "expires"),
@@ -80,6 +84,7 @@ fn a_changed_message_is_accepted_only_if_it_is_signed_again() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn signing_an_unchanged_message_again_gives_the_same_message() {
     for (_, Moment { net, held, scene, .. }) in moments().starts() {
         let (signed, _) = net.forger().finish(held.value().clone(), Signing::Valid).unwrap();
@@ -102,6 +107,7 @@ fn a_copy_acts_like_its_original() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_valid_message_has_an_effect_that_a_forged_one_must_not() {
     for kind in ["Transaction", "Chat"] {
         let (_, Moment { net, held, .. }) = start(0, kind);
@@ -114,6 +120,7 @@ fn a_valid_message_has_an_effect_that_a_forged_one_must_not() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn no_bet_settles_without_a_quorum() {
     let mut net = start(4, "Nullify").1.net.clone();
     net.alone = Some(1);
@@ -121,6 +128,7 @@ fn no_bet_settles_without_a_quorum() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_flood_finds_a_cache_without_a_limit() {
     let configure = |plan: &mut host::Plan| plan.config.mesh.seen_messages = usize::MAX >> 16;
     let leaky =
@@ -144,6 +152,7 @@ fn a_flood_finds_a_cache_without_a_limit() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_sweep_finds_injected_flaws_and_a_failure_shrinks_to_its_steps() {
     for (flaws, situation, kind, rule) in [
         (Flaws::default().and(Flaw::GatheredUnchecked), 16, "Gathered", "at validator"),

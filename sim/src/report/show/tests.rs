@@ -80,6 +80,7 @@ fn the_fates_of_frames_add_up_to_the_counters_of_the_network() {
 
 /// Fails if the wire format of a link changes and `decode` does not.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_frame_of_honest_nodes_on_clear_links_is_decoded() {
     for datagram in [false, true] {
         let mut config = config();
@@ -136,6 +137,7 @@ fn roles_follow_the_order_of_places_even_without_a_timeline() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_page_of_a_view_starts_at_that_view_and_has_only_its_messages() {
     let span = span_of(&recorded(&config()).timeline.unwrap(), 2).unwrap();
     let outcome =
@@ -153,6 +155,7 @@ fn the_page_of_a_view_starts_at_that_view_and_has_only_its_messages() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_offered_file_repeats_a_passed_run_and_a_replay_is_not_repeated_from_its_seed() {
     let mut config = RunConfig { seed: u64::MAX, faulty_ms: 200, stabilises_ms: 200, ..config() };
     config.faults.loss_ppm = 50_000;

@@ -176,6 +176,7 @@ mod tests {
     use crate::latency::Latency;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn links_that_are_three_times_slower_than_assumed_are_caught() {
         for (micros, passes) in [(5_000, true), (15_000, false)] {
             let mut config = RunConfig::drawn(1).calm_run().expect("the usual game has one");

@@ -41,6 +41,7 @@ fn result(mut outcome: RunOutcome) -> serde_json::Value {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn threads_change_neither_the_report_nor_the_replay() {
     for config in [1, 2, 3].map(config) {
         let alone = config.run();
@@ -76,6 +77,7 @@ fn history(scheduler: Scheduler, trace: &Path) -> (String, Vec<(u16, u64, Kind, 
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nodes_see_the_same_events_at_the_same_times_as_in_a_sequential_run() {
     let trace = tempfile::NamedTempFile::new().unwrap();
     let (one_digest, sequential) = history(Scheduler::Sequential, trace.path());
@@ -86,6 +88,7 @@ fn nodes_see_the_same_events_at_the_same_times_as_in_a_sequential_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_timeline_is_in_the_order_of_time() {
     let watch = Watch { timeline: Some((0, u64::MAX)), ..Watch::default() };
     let timeline = Runner::new().watch(watch).run(&config(3)).timeline.unwrap();

@@ -192,6 +192,7 @@ fn notice_of_a_full_game_keeps_the_best_scores() {
 /// The variable `TOURNAMENTS` sets their number. Wins are counted by score alone, without the rule
 /// that would deny the fourth player a place.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[expect(clippy::print_stdout, reason = "the manual quotes these figures")]
 fn playing_is_rewarded_and_the_last_round_matters() {
     let count: u32 = std::env::var("TOURNAMENTS").map_or(1_000, |it| it.parse().unwrap());

@@ -142,6 +142,7 @@ impl Observed {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn healthy_hour_logs_nothing() {
     for validators in [1, 4] {
         let mut observed = Observed::start(validators);
@@ -176,6 +177,7 @@ fn muted_node_keeps_faults_without_logging_them() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn silent_leader_is_named_at_a_limited_rate() {
     let mut observed = Observed::start(4);
     observed.hold_messages();
@@ -247,6 +249,7 @@ fn recurring_stalls_are_rate_limited() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn clock_that_is_behind_is_told_from_clocks_that_were_ahead() {
     for (later_ms, cause) in [(DAY_MS, "clock_behind"), (0, "clock_was_ahead")] {
         let mut observed = Observed::start(4);

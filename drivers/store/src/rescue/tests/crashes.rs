@@ -276,6 +276,7 @@ fn assert_survives((mut scenario, trace): Recording) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn play_snapshots_pruning_and_backups_survive_every_power_cut() {
     assert_survives(play());
 }
@@ -293,6 +294,7 @@ fn interrupted_restore_can_be_repeated() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn interrupted_repair_can_be_repeated() {
     assert_survives(repair());
     assert_survives(repair_in_place());

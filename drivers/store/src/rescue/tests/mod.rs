@@ -154,6 +154,7 @@ impl Game {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn repair_loses_only_blocks_between_the_damage_and_the_next_snapshot() {
     let last = 2 * INTERVAL + 3;
     for damaged in 1..last {

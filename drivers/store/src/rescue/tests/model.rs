@@ -143,6 +143,7 @@ proptest! {
     })]
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn no_command_loses_the_best_state(
         options in options(),
         steps in prop::collection::vec((prop::sample::select(&[0, 0, 0, 0, 1]), step()), 1..50),

@@ -78,6 +78,7 @@ fn tree(root: &Path) -> Vec<(PathBuf, Vec<u8>)> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_source_returns_its_last_block_and_stays_unchanged() {
     let root = scratch();
     let disks = root.path().join("disks");
@@ -196,6 +197,7 @@ fn search_neither_guesses_among_games_nor_copies_a_running_one_nor_lasts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn set_aside_loses_nothing_wherever_it_is_killed() {
     let root = scratch();
     let real = hosted(root.path(), "old", 1, 1);
@@ -203,6 +205,7 @@ fn set_aside_loses_nothing_wherever_it_is_killed() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn killed_set_aside_keeps_the_key_that_both_games_have() {
     let root = scratch();
     let (real, usb) = (hosted(root.path(), "old", 1, 1), root.path().join("usb"));

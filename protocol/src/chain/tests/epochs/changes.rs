@@ -29,6 +29,7 @@ fn deeds() -> impl Strategy<Value = Deed> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn validator_set_invariants_hold_for_any_operations(
         deeds in prop::collection::vec(deeds(), 1..40),
         rules in rules::RECONFIGURATION..=rules::NEWEST,

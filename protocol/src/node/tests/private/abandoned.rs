@@ -85,6 +85,7 @@ fn an_excluded_member_is_not_readmitted() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_later_validator_is_not_locked_out() {
     for is_replaced in [true, false] {
         let mut net = Network::before_proposal(|_, _| true);

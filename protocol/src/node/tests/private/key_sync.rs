@@ -42,6 +42,7 @@ fn responds(net: &mut Network, author: usize, sender: usize, packet: &Packet) ->
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_member_catches_up_and_an_excluded_one_does_not() {
     // After `KEYS` rotations, no other node has the member's key any more.
     for rotations in [1, KEYS] {

@@ -77,6 +77,7 @@ fn a_guest_cannot_make_a_restored_validator_jump_alone() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_that_meet_through_another_node_jump_and_play_at_once() {
     const HUB: usize = 4;
     let cases =

@@ -72,6 +72,7 @@ fn assert_all_vote_without_a_mark(net: &Network) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn four_validators_play_with_new_dice_in_any_order() {
     let mut loss = lose_all(4);
     let orders = (0..256).map(|digits| [0, 2, 4, 6].map(|shift| digits >> shift & 3));
@@ -81,6 +82,7 @@ fn four_validators_play_with_new_dice_in_any_order() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_quorum_that_is_restored_in_turn_plays_with_new_dice() {
     lose_all(4).restore(&[0, 1, 2], 5 * MINUTE);
     let mut loss = lose_all(7);

@@ -30,6 +30,7 @@ fn copies(net: &Network, validators: usize) -> Vec<Vec<Record>> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn restoring_all_validators_does_not_repeat_the_dice() {
     for validators in [2, 3, 4] {
         let mut net = playing(validators);

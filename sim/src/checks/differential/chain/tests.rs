@@ -282,6 +282,7 @@ fn small_blocks_limit_house_rolls_and_settlements() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn empty_accounts_are_removed_at_the_real_thresholds() {
     let night = Night::new(6);
     let mut pair = night.unthrottled();
@@ -294,6 +295,7 @@ fn empty_accounts_are_removed_at_the_real_thresholds() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn new_accounts_are_throttled_at_the_real_threshold() {
     let night = Night::new(7);
     for (empty, is_throttled) in [(65_535, false), (65_536, true)] {

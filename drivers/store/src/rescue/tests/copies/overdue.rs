@@ -172,6 +172,7 @@ fn record_of_an_earlier_restore_does_not_hide_later_files() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn killed_restore_can_be_repeated_with_later_backups() {
     let is_killed = |changes: &usize| {
         let mut game = Game::at_height(3);
@@ -226,6 +227,7 @@ fn copy_of_another_branch_replaces_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn repetition_completes_a_restore_that_is_killed_at_any_step() {
     let is_killed = |changes: &usize| {
         let copy = OldCopy::new();

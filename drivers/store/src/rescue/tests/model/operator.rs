@@ -140,6 +140,7 @@ fn sequence() -> impl Strategy<Value = Sequence> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 #[expect(clippy::print_stdout, reason = "`--nocapture` shows the coverage of a long run")]
 fn advice_leads_to_the_best_game_that_plays() {
     let config = ProptestConfig {
@@ -258,6 +259,7 @@ fn restore_that_overtakes_an_interrupted_import_can_end_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn later_backup_replaces_the_settings_of_an_interrupted_import() {
     for (changes, is_private) in (7..12).flat_map(|changes| [(changes, false), (changes, true)]) {
         let kill = Event::Interrupt(Interruption::Kill(changes));
@@ -273,6 +275,7 @@ fn later_backup_replaces_the_settings_of_an_interrupted_import() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn advice_leads_on_from_each_step_of_a_killed_set_aside() {
     let night = Night { opening: Opening::Habit, hosts: true, ..Night::default() };
     let is_killed = |changes: &usize| {
@@ -285,6 +288,7 @@ fn advice_leads_on_from_each_step_of_a_killed_set_aside() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn files_that_turn_up_after_their_blocks_replace_older_ones() {
     let without_files = vec![Event::OmitFiles { keeps_old_disk: false }, Event::Delete("")];
     for (is_private, first) in [(false, without_files), (false, vec![]), (true, vec![])] {

@@ -250,6 +250,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn printed_command_brings_back_any_rules_without_their_files() {
         let files = tempfile::tempdir().unwrap();
         let path = files.path().join("rules.json");
