@@ -57,7 +57,7 @@ const ERRORS: [(u16, &str, &str); 9] = [
     (409, "Conflict", "`refused` in the current state, or accepted and then `failed`."),
     (413, "TooLarge", "`too_large`: the body exceeds the size limit."),
     (415, "UnsupportedMediaType", "`unsupported_media_type`: the body is not `application/json`."),
-    (503, "Unavailable", "`busy`, in which case retry, or `halted`."),
+    (503, "Unavailable", "`busy` or `halted`. Read the `effect` before repeating a write."),
 ];
 
 /// The API's paths and schemas.
