@@ -7,7 +7,7 @@
 use bitcraps_protocol::craps::Rules;
 use serde_json::{Deserializer, Value};
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/api.md");
+pub(crate) const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/api.md");
 
 pub(crate) const JSON: &str = "application/json";
 

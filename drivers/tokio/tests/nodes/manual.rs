@@ -11,6 +11,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
+use std::process::Command;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
 use bitcraps_host::Identity;
@@ -18,9 +19,10 @@ use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use self::api_examples::{Example, JSON, examples};
-use crate::cli::blocking::answer;
+use crate::cli::blocking::{answer, json};
 use crate::cluster::{TIMEOUT, free_place};
 use crate::http;
+use crate::skip::left_out;
 use crate::walkthrough::{start_node, wait_for_first_upgrade};
 
 /// The fields whose type or words depend on the dice or on timing.
@@ -74,6 +76,62 @@ fn api_examples_match_a_real_node() {
         }
     }
     assert!(failures.is_empty(), "stale examples:\n\n{}", failures.join("\n\n"));
+}
+
+#[test]
+fn retry_recipe_prints_one_response_and_retries_only_an_open_outcome() {
+    let curl = Command::new("curl").args(["--json", "{}", "--version"]).output();
+    if !curl.is_ok_and(|output| output.status.success()) {
+        return left_out("`curl` with the option `--json`");
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path();
+    let (alice, bert) = (root.join("alice"), root.join("bert"));
+    let no_node = json!({ "error": { "code": "unreachable", "effect": "unknown" } });
+    assert_eq!(run_retry_recipe(root, "sleep() { :; }"), (no_node, 6));
+
+    let card = answer(&alice, &["key", "card"]);
+    answer(&alice, &["network", "new", "--name", "friends", "--validator", &card]);
+    let _alice = start_node(&alice, &["node", "--listen", &free_place(), "--lan", "off"]);
+    wait_for_first_upgrade(&alice);
+    // Nobody is called bert yet.
+    let (refusal, attempts) = run_retry_recipe(root, "");
+    assert_eq!((refusal["error"]["effect"].as_str(), attempts), (Some("none"), 1), "{refusal}");
+
+    let ticket = answer(&alice, &["invite", "--chips", "500"]);
+    let _bert = start_node(&bert, &["join", &ticket, "--listen", "127.0.0.1:0", "--lan", "off"]);
+    wait_for_first_upgrade(&bert);
+    answer(&bert, &["name", "bert"]);
+    // The node pays, but its first response is lost, and the second one is a temporary error.
+    let faults = r#"send() {
+        case $attempt in
+        1) command curl "$@" >/dev/null; return 52 ;;
+        2) echo '{"error":{"code":"busy","effect":"none","retry_after_ms":1000}}' ;;
+        *) command curl "$@" ;;
+        esac
+    }"#;
+    let (payment, attempts) = run_retry_recipe(root, faults);
+    assert_eq!((payment["state"].as_str(), attempts), (Some("final"), 3), "{payment}");
+    assert_eq!(json(&alice, &["balance", "bert"])["balance"].as_u64(), Some(600));
+}
+
+/// Runs the page's recipe for a safe retry, and returns its output and its number of requests.
+/// The shell code `overrides` may redefine `sleep`, or `send`, which makes request `$attempt`.
+fn run_retry_recipe(directory: &Path, overrides: &str) -> (Value, usize) {
+    const COUNTING_CURL: &str = r#"
+        send() { command curl "$@"; }
+        curl() { echo >>attempts; attempt=$(grep -c '' attempts); send "$@"; }"#;
+    let page = std::fs::read_to_string(api_examples::PAGE).unwrap();
+    let (_, section) = page.split_once("\nTo retry safely").unwrap();
+    let (_, block) = section.split_once("```sh\n").unwrap();
+    let (recipe, _) = block.split_once("```").unwrap();
+    let attempts = directory.join("attempts");
+    std::fs::write(&attempts, "").unwrap();
+    let script = [COUNTING_CURL, overrides, recipe].join("\n");
+    let output = Command::new("sh").arg("-c").arg(script).current_dir(directory).output().unwrap();
+    let response = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|error| panic!("not one JSON value: {error}: {output:?}"));
+    (response, std::fs::read_to_string(attempts).unwrap().lines().count())
 }
 
 /// Does what a player's page does to leave a spare key and ask for it back. Returns its code.
