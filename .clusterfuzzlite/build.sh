@@ -21,9 +21,13 @@ shopt -s nullglob
 for target in "${targets[@]}"; do
     cp "$binaries/$target" "$out"
     python3 -m zipfile -c "$out/${target}_seed_corpus.zip" "corpus/$target"/input-* "regressions/$target"/*
+    # ClusterFuzzLite ignores that archive once it has stored a corpus, so the workflows add these to the corpus.
+    rm -rf "$out/committed/$target"
+    mkdir -p "$out/committed/$target"
+    python3 -m zipfile -e "$out/${target}_seed_corpus.zip" "$out/committed/$target"
     [ ! -e "dictionaries/$target" ] || cp "dictionaries/$target" "$out/$target.dict"
-    # The runner's memory limit applies, because the sanitizer needs more than ours.
-    printf '[libfuzzer]\nmax_len = %d\ntimeout = %d\n' "$max_len" "$timeout" >"$out/$target.options"
+    # The runner's memory limit applies, because the sanitizer needs more than ours. It allows no longer timeout.
+    printf '[libfuzzer]\nmax_len = %d\ntimeout = 25\n' "$max_len" >"$out/$target.options"
     # The reasons are at `configure` in fuzz/environment.
     [ "$target" != peer ] || printf 'use_counters = 0\nlen_control = 0\n' >>"$out/$target.options"
 done

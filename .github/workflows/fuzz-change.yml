@@ -28,6 +28,9 @@ jobs:
           github-token: ${{ github.token }}
           # Choosing the affected targets would need a coverage build.
           keep-unaffected-fuzz-targets: true
+      # The next step unpacks the stored corpora into the same directory.
+      - name: Add the committed corpora and regressions
+        run: mkdir -p cifuzz-corpus && cp -R build-out/committed/. cifuzz-corpus
       - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
         with:
           language: rust

@@ -36,6 +36,9 @@ jobs:
           keep-unaffected-fuzz-targets: true
         env:
           CFL_EXTRA_TARGETS: ${{ github.event.schedule == '23 2 * * *' && 'peer' || inputs.targets }}
+      # The next step unpacks the stored corpora into the same directory.
+      - name: Add the committed corpora and regressions
+        run: mkdir -p cifuzz-corpus && cp -R build-out/committed/. cifuzz-corpus
       - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
         with:
           language: rust
