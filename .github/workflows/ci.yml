@@ -42,15 +42,19 @@ jobs:
           path: |
             ~/.cargo/registry
             ~/.cache/bitcraps/target/debug
+            ~/.cache/bitcraps/target/full
             ~/.cache/bitcraps/target/checks
             ~/.cache/bitcraps/target/tools/bin
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml', '.ci/run') }}
       - if: runner.os == 'Linux'
         name: Install a nightly compiler for fuzzing
         run: rustup toolchain install nightly --profile minimal
+      - if: runner.os == 'Linux'
+        name: Allow user namespaces, which Ubuntu denies to ordinary users
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: runner.os == 'macOS'
         name: Run the README's tests on an unprepared Mac, and list every failure
-        run: CARGO_TARGET_DIR=$HOME/.cache/bitcraps/target cargo test --workspace --no-fail-fast
+        run: CARGO_TARGET_DIR=$HOME/.cache/bitcraps/target cargo test --no-fail-fast
         env:
           CARGO_INCREMENTAL: 0
       - if: runner.os == 'macOS'
@@ -58,10 +62,25 @@ jobs:
         run: |
           brew install tmux
           for host in $(seq 2 254); do sudo ifconfig lo0 alias "127.0.0.$host" up; done
-      - run: .ci/run
+      - run: .ci/run 2>&1 | tee "$RUNNER_TEMP/run.log"
         env:
           # The incremental caches are too large to keep between jobs.
           CARGO_INCREMENTAL: 0
+      - if: runner.os == 'Linux'
+        name: Rehearse the containers and pods as root
+        run: |
+          sudo drivers/tokio/deploy/check ~/.cache/bitcraps/target/debug/bitcraps 2>&1 | tee "$RUNNER_TEMP/root.log"
+          .ci/left-out "$RUNNER_TEMP/root.log"
+      # The rehearsals ran above. Two unit tests need root, and others a program that only a developer provides.
+      - if: runner.os == 'Linux'
+        name: Fail if any other check was left out
+        run: |
+          .ci/test-left-out
+          .ci/left-out "$RUNNER_TEMP/run.log" \
+            'the containers and pods, which need root' \
+            ' needs root$' \
+            " needs the first release's program" \
+            ' needs an S3 server'
 
   minimum-rust-version:
     runs-on: ubuntu-24.04
