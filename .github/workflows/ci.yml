@@ -69,13 +69,12 @@ jobs:
       - if: runner.os == 'Linux'
         name: Rehearse the containers and pods as root
         run: |
-          sudo drivers/tokio/deploy/check ~/.cache/bitcraps/target/debug/bitcraps 2>&1 | tee "$RUNNER_TEMP/root.log"
+          sudo drivers/tokio/deploy/check ~/.cache/bitcraps/target/full/bitcraps 2>&1 | tee "$RUNNER_TEMP/root.log"
           .ci/left-out "$RUNNER_TEMP/root.log"
       # The rehearsals ran above. Two unit tests need root, and others a program that only a developer provides.
       - if: runner.os == 'Linux'
         name: Fail if any other check was left out
         run: |
-          .ci/test-left-out
           .ci/left-out "$RUNNER_TEMP/run.log" \
             'the containers and pods, which need root' \
             ' needs root$' \

@@ -21,19 +21,16 @@ fn fragments_of_the_corpus_arrive_whole_once_and_in_order() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn mesh_corpus_survives_and_reconnects() {
     replay("mesh");
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn schedules_of_the_corpus_lead_to_one_chain() {
     replay("consensus");
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn transactions_corpus_conserves_chips() {
     replay("transactions");
 }
@@ -59,7 +56,6 @@ fn direct_message_corpus_delivers_once_and_intact() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_corpus_accepts_no_forged_response() {
     replay("light");
 }

@@ -42,7 +42,6 @@ fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_hostile_player_plays_without_hostile_validators() {
     let config = RunConfig { byzantine: 0, players: 1, hostile_players: 1, ..hostile(&[]) };
     let report = report(&config, 1);

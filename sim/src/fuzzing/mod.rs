@@ -78,7 +78,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn tables_of_the_corpus_match_the_oracle() {
         assert!(ORACLE_TARGETS[0].replay() > 0);
     }

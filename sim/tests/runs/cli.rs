@@ -22,6 +22,7 @@ fn budgeted_swarm_starts_immediately_for_any_seed_range() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
     let shell = Shell::new();
     let swarm = shell.spawn(&format!("swarm --profile lan {SHORT} --seeds 1..999999 --json runs"));
@@ -68,7 +69,6 @@ fn a_drawn_fault_without_effect_does_not_fail_a_run() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_named_strategy_is_followed_or_the_run_proves_nothing() {
     let shell = Shell::new();
     for name in ["bad-shares", "bad-gatherer"] {
@@ -297,7 +297,6 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_passed_run_is_saved_replayed_and_drawn() {
     let shell = Shell::new();
     let run =

@@ -121,7 +121,6 @@ fn changes_are_made_even_if_the_faults_end_first() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_game_night_is_played_with_light_nodes_and_a_hostile_player() {
     let report = passed(|config| {
         (config.players, config.light, config.hostile_players) = (4, 3, 1);

@@ -42,6 +42,7 @@ fn scripted_faults_act_or_are_reported() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_outage_that_another_option_ends_is_reported() {
     let options = "--absent 300ms --timeline 'at 0s crash 3'";
     let found = ineffective(&Shell::new(), options);

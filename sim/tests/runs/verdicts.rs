@@ -133,6 +133,7 @@ fn a_missing_shard_or_seed_is_named() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_partial_merge_lists_missing_runs_and_passes() {
     let shell = Shell::new();
     shell.expect(0, &format!("swarm {PLAYED} --seeds 1..2 --shard 1/2 --json one"));
@@ -179,6 +180,7 @@ fn nothing_tested_is_not_a_pass() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn seeds_after_the_budget_are_not_missing() {
     let shell = Shell::new();
     let swarm = format!("swarm {IDLE} --seeds 1..999999999 --jobs 2 --budget 1ms --json runs");
@@ -187,6 +189,7 @@ fn seeds_after_the_budget_are_not_missing() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_saved_run_that_records_no_request_keeps_its_exit_code() {
     let shell = Shell::new();
     shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --save run.sim"));

@@ -28,7 +28,6 @@ fn four_nodes_find_one_another_and_settle_rolls() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn play_survives_frame_faults() {
     for seed in 1..4 {
         let mut cluster = RadioCluster::seeded(seed, 4, ROUGH, &[517]);
@@ -52,7 +51,6 @@ fn play_works_at_the_minimum_mtu() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn reconnect_adopts_the_new_mtu() {
     let mut cluster = RadioCluster::new(4, CALM, &[517, 23, 188, 60]);
     cluster.gather();

@@ -37,7 +37,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn api_corpus_round_trips() {
         replay("api");
     }

@@ -237,7 +237,6 @@ fn seeds() -> Vec<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     #[test]
-    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn strategies_of_the_corpus_round_trip_and_can_be_played() {
         assert!(super::TARGET.replay() > 0);
     }

@@ -97,6 +97,7 @@ fn metrics(query: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn each_alert_fires_for_its_cause_and_for_nothing_else() {
     if !has("promtool", "the tests of the alerts") {
         return;
@@ -125,6 +126,7 @@ fn behind(directory: &Path) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_prometheus_sees_four_nodes_and_what_happens_to_them() {
     if !has("prometheus", "the test of metrics, alerts and dashboard") {
         return;

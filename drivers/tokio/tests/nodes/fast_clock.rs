@@ -120,6 +120,7 @@ async fn a_new_night_begins_after_a_real_week() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_link_admits_for_twelve_real_hours() {
     let Some(laptop) = Laptop::new() else { return };
     let since_ms = unix_ms();

@@ -79,6 +79,7 @@ fn api_examples_match_a_real_node() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn retry_recipe_prints_one_response_and_retries_only_an_open_outcome() {
     let curl = Command::new("curl").args(["--json", "{}", "--version"]).output();
     if !curl.is_ok_and(|output| output.status.success()) {

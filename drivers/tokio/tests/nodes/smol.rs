@@ -142,7 +142,6 @@ async fn nodes_of_both_programs_play_a_hundred_rolls_with_equal_roots() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn light_node_plays_on_smol() {
     crate::light::plays(&light().await).await;
 }

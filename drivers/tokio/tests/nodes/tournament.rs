@@ -51,6 +51,7 @@ async fn lobby_notice_follows(guest: &Terminal, offline: usize, notice: &str) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();

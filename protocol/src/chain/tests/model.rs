@@ -49,7 +49,6 @@ fn steps() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
-    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn chips_are_conserved_and_chains_agree(steps in prop::collection::vec(steps(), 1..120)) {
         let mut model = ChainModel::new();
         for step in &steps {

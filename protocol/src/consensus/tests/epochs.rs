@@ -197,6 +197,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 4, ..ProptestConfig::default() })]
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn random_faults_preserve_agreement_across_epochs(seed in any::<u64>()) {
         let mut cluster = cluster(seed);
         let mut rng = cluster.rng.fork("storm");

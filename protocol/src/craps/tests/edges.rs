@@ -254,7 +254,6 @@ fn multiples(variant: &str, dark: bool) -> PerNumber<Ratio> {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_published_edge_is_what_the_engine_plays_exactly() {
     let mut known: BTreeMap<(String, String), Odds> = BTreeMap::new();
     let mut rows = 0;

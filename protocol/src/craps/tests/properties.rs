@@ -67,7 +67,6 @@ proptest! {
     #![proptest_config(cases(crate::testing::sampling::choose(96, 256)))]
 
     #[test]
-    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn chips_are_conserved_and_the_bank_can_always_pay(
         rules in any_rules(),
         bank in prop_oneof![1..=3000u64, 1_000_000..=1_000_001u64],

@@ -209,6 +209,7 @@ fn oversized_message_is_not_cached() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn incomplete_fragments_buffer_at_most_one_frame() {
     for step in [1u16, 2, 0] {
         let mut number = 0u16;

@@ -90,6 +90,7 @@ fn validators_keep_links_for_players() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn links_to_nodes_that_vanish_are_replaced() {
     let mut crowd = gather(40, 0, Config { links: 9, ..Config::default() });
     for node in (0..40).step_by(3) {

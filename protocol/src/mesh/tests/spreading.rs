@@ -196,7 +196,6 @@ fn gossip_survives_churn() {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn gossip_crosses_a_healed_partition() {
     let mut bar = Bar::new(3, |_| Conduct::Honest);
     bar.talk(50, |_| {});

@@ -157,6 +157,7 @@ fn a_restarted_node_recovers_its_share() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_late_complaint_triggers_a_new_key() {
     // Validator 6 does not run: it deals an invalid share to 5, which is offline.
     let mut net = Network::generating_key(7, 0..5);

@@ -236,6 +236,7 @@ fn a_silent_founder_delays_the_key_by_two_timers_and_few_blocks() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_new_network_waits_one_minute_for_a_silent_validator() {
     // Under rules 5, its absence may show only after the first stage's timer.
     for (version, key_by, roll_by) in [(rules::REDRAW, 5, 63), (rules::TIMED_STAGES, 15, 68)] {

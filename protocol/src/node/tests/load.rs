@@ -190,6 +190,7 @@ fn unfunded_validator_has_a_proposal_quota_under_load() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn congestion_refuses_only_clients_that_have_their_share_pending() {
     let mut net = Network::validators(4).players(1).start();
     let keys = net.accounts(25, 500);
@@ -209,6 +210,7 @@ fn congestion_refuses_only_clients_that_have_their_share_pending() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let mut net = Network::validators(4).players(1).start();
     let keys = net.accounts(25, 500);

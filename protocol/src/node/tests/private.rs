@@ -189,6 +189,7 @@ fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn returning_node_gets_the_rotated_key() {
     let mut net = Network::private(|_, _| true);
     net.start_all(0..6);
@@ -354,6 +355,7 @@ fn relayed_junk_penalises_neither_the_relay_nor_the_claimed_sender() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn useless_gossip_is_limited_without_closing_the_relay() {
     for is_forged in [false, true] {
         let mut net = Network::private(star);

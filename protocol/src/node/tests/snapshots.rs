@@ -82,6 +82,7 @@ fn a_newcomer_fetches_the_newest_state_and_follows_from_there() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn pruned_peer_forces_state_sync() {
     for threshold in [16, 1000] {
         let mut net = old_network(1, 40);
@@ -241,6 +242,7 @@ fn a_validator_started_at_a_checkpoint_does_not_contradict_earlier_votes() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_snapshot_that_a_crash_interrupted_is_fetched_again() {
     let mut net = old_network(1, 60);
     net.start(4);

@@ -56,6 +56,7 @@ fn submit_burst(net: &mut Network, count: u64) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_light_node_with_several_peers_causes_no_penalty() {
     // The lower limit only shortens the test.
     let mut net = with_light_node(|config| config.repeated.burst = 40);

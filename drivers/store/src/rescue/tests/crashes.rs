@@ -276,7 +276,6 @@ fn assert_survives((mut scenario, trace): Recording) {
 }
 
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn play_snapshots_pruning_and_backups_survive_every_power_cut() {
     assert_survives(play());
 }

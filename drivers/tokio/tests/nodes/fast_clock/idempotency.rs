@@ -86,6 +86,7 @@ impl Payers {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_weekly_script_can_reuse_its_key_with_or_without_the_host() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
@@ -108,6 +109,7 @@ async fn a_weekly_script_can_reuse_its_key_with_or_without_the_host() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_jump_of_the_clock_neither_repeats_a_payment_nor_skips_the_next() {
     let Some((payers, host)) = Payers::new().await else { return };
     let paid = payers.pay(&host, 5).await.unwrap();
@@ -122,6 +124,7 @@ async fn a_jump_of_the_clock_neither_repeats_a_payment_nor_skips_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_key_expires_while_block_time_is_ahead() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
@@ -135,6 +138,7 @@ async fn a_key_expires_while_block_time_is_ahead() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_strict_guest_with_a_fast_clock_keeps_its_key() {
     let Some((payers, _host)) = Payers::new().await else { return };
     let guests = payers.connected_guests(WEEK, "on").await;
@@ -149,6 +153,7 @@ async fn a_strict_guest_with_a_fast_clock_keeps_its_key() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_strict_guest_keeps_its_key_during_an_outage() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;

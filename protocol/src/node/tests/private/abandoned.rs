@@ -108,6 +108,7 @@ fn a_later_validator_is_not_locked_out() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_later_member_is_not_excluded() {
     let relayed = |one, other| one != LATECOMER && other != LATECOMER || star(one, other);
     let topologies: [fn(usize, usize) -> bool; 2] = [|_, _| true, relayed];

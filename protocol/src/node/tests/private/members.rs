@@ -145,6 +145,7 @@ fn a_listed_member_stays_after_a_first_transfer_of_its_whole_balance() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_ticket_that_was_listed_before_its_use_leaves_with_its_redeemer() {
     for redeemer in [CHEAT, NEWCOMER] {
         // `HONEST` stands for an unused ticket that another node made.

@@ -31,6 +31,7 @@ fn has_voted(net: &Network, index: usize) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_quorum_with_an_intact_older_validator_plays_after_ten_seconds() {
     for (validators, restored) in [(4, 2), (7, 4)] {
         let (mut net, _) = restore_beside_host(validators, restored, REDRAW, REDRAW);

@@ -57,6 +57,7 @@ fn old_copies_of_all_validators_do_not_repeat_the_dice() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn accepted_copies_of_four_validators_do_not_repeat_the_dice() {
     let mut net = playing(4);
     // The later copies record an earlier override. After a restore, the driver reports a loss.
@@ -158,6 +159,7 @@ fn one_of_four_validators_cannot_lure_another_into_a_jump() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn offers_count_together_only_while_they_are_fresh() {
     for (seconds, blocks, jumps) in [(29, 0, true), (31, 0, false), (0, 65, false)] {
         let mut net = playing(4);
