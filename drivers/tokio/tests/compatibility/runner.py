@@ -18,7 +18,7 @@ RESULTS = "facts", "exits", "responses", "failures", "assertions", "left_out", "
 def require_programs(binary):
     for path in binary, binary.with_name("bitcraps-sim"), binary.with_name("bitcraps-smol"):
         if not path.is_file():
-            sys.exit(f"{path} does not exist: build it with `cargo build --workspace`")
+            sys.exit(f"{path} does not exist: build it with `cargo test-all --no-run`")
 
 
 def run_tours(releases, binary, shapes):
