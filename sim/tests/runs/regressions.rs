@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 
 use bitcraps_protocol::testing::sampling;
 use bitcraps_sim::failure::FailedRun;
@@ -20,18 +22,26 @@ fn corpus() -> Vec<PathBuf> {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn regression_corpus_has_no_violations() {
-    let replay = |path: PathBuf| {
-        let failure = FailedRun::read(&path).expect("it is a failed run");
+    let replay = |path: &PathBuf| {
+        let failure = FailedRun::read(path).expect("it is a failed run");
         assert!(!failure.config.is_flawed(), "{} is a canary", path.display());
         let (_, outcome) = failure.replay(Watch::default());
         let (once, name) = (failure.message, path.display());
-        assert_eq!(outcome.report.violation, None, "{name}, which once failed: {once}");
+        let violation = outcome.report.violation?;
+        Some(format!("{name}, which once failed: {once}\n{violation:?}"))
     };
-    std::thread::scope(|scope| {
-        for path in corpus() {
-            scope.spawn(move || replay(path));
-        }
+    let (corpus, next) = (corpus(), AtomicUsize::new(0));
+    let work = || -> Vec<String> {
+        let paths = std::iter::from_fn(|| corpus.get(next.fetch_add(1, Ordering::Relaxed)));
+        paths.filter_map(replay).collect()
+    };
+    // A thread for each file would leave almost no CPU time to the tests beside this one.
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let violations: Vec<String> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().expect("no run panics")).collect()
     });
+    assert!(violations.is_empty(), "{}", violations.join("\n\n"));
 }
 
 #[test]
