@@ -13,6 +13,9 @@
 pub mod access;
 pub mod backup;
 pub mod data_dir;
+#[cfg(test)]
+#[path = "../../host/tests/shared/deadline.rs"]
+mod deadline;
 #[doc(hidden)]
 pub mod dealer_removal;
 #[doc(hidden)]

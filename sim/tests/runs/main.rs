@@ -3,6 +3,8 @@
 mod cli;
 mod compat;
 mod crash_everywhere;
+#[path = "../../../drivers/host/tests/shared/deadline.rs"]
+mod deadline;
 mod deploy;
 mod diagnosis;
 mod extensions;

@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::deadline::Deadline;
 
 /// A temporary directory in which the program runs.
 pub(crate) struct Shell(TempDir);
@@ -83,9 +85,9 @@ impl Drop for Background {
 }
 
 pub(crate) fn wait_until(mut condition: impl FnMut() -> bool) {
-    let started = Instant::now();
+    let mut deadline = Deadline::after(Duration::from_secs(60));
     while !condition() {
-        assert!(started.elapsed() < Duration::from_secs(60), "timeout");
+        assert!(!deadline.has_passed(), "timeout");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

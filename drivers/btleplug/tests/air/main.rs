@@ -3,6 +3,8 @@
 
 mod air;
 mod cluster;
+#[path = "../../../host/tests/shared/deadline.rs"]
+mod deadline;
 mod discovery;
 mod game;
 mod joining;

@@ -1,6 +1,6 @@
 //! Tests that the state of a scripted radio reaches the host, for `status` and `doctor`.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_btleplug::radio::{Adapter, Command, Condition, Device, Event, Port, Radio};
 use bitcraps_btleplug::{Beacon, Bluetooth, Card, Config, Monitor, Profile};
@@ -8,6 +8,8 @@ use bitcraps_host::Links;
 use bitcraps_host::api::BluetoothView;
 use bitcraps_host::inbox::Inbox;
 use tokio::sync::mpsc;
+
+use crate::deadline::Deadline;
 
 /// The limit of every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,11 +39,11 @@ impl Radio for Remote {
 }
 
 fn view_when(links: &Links, is_ready: impl Fn(&BluetoothView) -> bool) -> BluetoothView {
-    let end = Instant::now() + TIMEOUT;
+    let mut deadline = Deadline::after(TIMEOUT);
     loop {
         match links.services().bluetooth() {
             Some(view) if is_ready(&view) => return view,
-            view => assert!(Instant::now() < end, "{view:?}"),
+            view => assert!(!deadline.has_passed(), "{view:?}"),
         }
         std::thread::sleep(Duration::from_millis(10));
     }

@@ -1,6 +1,6 @@
 //! Tests the driver's thread between a host's inbox and a scripted radio that fails.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_btleplug::radio::{Adapter, Command, Condition, Device, Event, Port, Radio, Role};
 use bitcraps_btleplug::{Beacon, Bluetooth, Card, Config, Policy, Profile, TRANSPORT};
@@ -9,6 +9,8 @@ use bitcraps_host::inbox::{Dialer, Inbox, Input, LinkUp, Taken};
 use bitcraps_protocol::event::{Direction, Endpoint, Event as NodeEvent, LinkKind};
 use bytes::Bytes;
 use tokio::sync::mpsc;
+
+use crate::deadline::Deadline;
 
 /// The limit of every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -84,9 +86,9 @@ struct Node {
 impl Node {
     /// Returns the next input other than an offer to dial or a discovered peer, which it dials.
     fn next(&mut self) -> Input {
-        let end = Instant::now() + TIMEOUT;
+        let mut deadline = Deadline::after(TIMEOUT);
         loop {
-            assert!(Instant::now() < end, "nothing happens");
+            assert!(!deadline.has_passed(), "nothing happens");
             if self.waiting.is_empty() {
                 match self.inbox.take(Duration::from_millis(50)) {
                     Taken::Inputs(inputs) => self.waiting.extend(inputs),
@@ -165,7 +167,7 @@ fn a_host_that_has_stopped_ends_the_thread() {
     let echo = Echo { ends: vec![(0, End::Lives)] };
     let bluetooth = Bluetooth::start(Links::of(&inbox), config, echo).unwrap();
     drop(inbox);
-    let began = Instant::now();
+    let mut deadline = Deadline::after(TIMEOUT);
     bluetooth.shut_down();
-    assert!(began.elapsed() < TIMEOUT);
+    assert!(!deadline.has_passed());
 }

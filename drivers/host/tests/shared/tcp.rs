@@ -2,6 +2,9 @@
 //! thread and reads the inbox. A driver includes this file and defines the `Transport` under test
 //! in `super`.
 
+#[path = "deadline.rs"]
+mod deadline;
+
 use std::collections::VecDeque;
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -14,6 +17,7 @@ use bitcraps_host::{LinkSink, Links};
 use bitcraps_protocol::event::{CloseReason, Direction, Event, LinkId};
 use bytes::Bytes;
 
+use self::deadline::Deadline;
 use super::Transport;
 
 /// The timeout of every wait.
@@ -59,8 +63,19 @@ impl Node {
         self.waiting.pop_front()
     }
 
+    /// Returns the next input, unless none arrives in time.
+    fn next_input(&mut self) -> Option<Input> {
+        let mut deadline = Deadline::after(TIMEOUT);
+        while !deadline.has_passed() {
+            if let Some(input) = self.next_within(Duration::from_secs(1)) {
+                return Some(input);
+            }
+        }
+        None
+    }
+
     fn next_event(&mut self) -> Event {
-        match self.next_within(TIMEOUT) {
+        match self.next_input() {
             Some(Input::Event(event)) => event,
             Some(_) => panic!("something else than an event"),
             None => panic!("no event"),
@@ -68,7 +83,7 @@ impl Node {
     }
 
     fn next_link(&mut self) -> LinkUp {
-        match self.next_within(TIMEOUT) {
+        match self.next_input() {
             Some(Input::LinkUp(up)) => up,
             Some(Input::Event(event)) => panic!("{event:?} instead of a link"),
             _ => panic!("no link"),

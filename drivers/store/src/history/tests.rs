@@ -21,6 +21,7 @@ use bitcraps_protocol::wire::Text;
 
 use super::indexing::FAST_POLL;
 use super::*;
+use crate::deadline::Deadline;
 use crate::journal::{Journal, Origin, Recovery};
 
 const START: u64 = 1_800_000_000_000;
@@ -29,6 +30,8 @@ const PLAYERS: usize = 5;
 const TABLE: TableId = TableId(1);
 /// Snapshots are this many blocks apart, so that a test sees many.
 const INTERVAL: u64 = 64;
+/// The limit of a wait without progress.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 struct HistoryFixture {
     directory: tempfile::TempDir,
@@ -248,9 +251,16 @@ fn open(
 }
 
 fn wait(history: &History, height: u64) {
-    let end = Instant::now() + Duration::from_secs(60);
-    while history.facts().ok().flatten().is_none_or(|facts| facts.height < height) {
-        assert!(Instant::now() < end, "history does not reach block {height}");
+    let (mut deadline, mut highest) = (Deadline::after(TIMEOUT), None);
+    loop {
+        let indexed = history.facts().ok().flatten().map(|facts| facts.height);
+        if indexed >= Some(height) {
+            return;
+        }
+        if indexed > highest {
+            (deadline, highest) = (Deadline::after(TIMEOUT), indexed);
+        }
+        assert!(!deadline.has_passed(), "history stays at {indexed:?}, short of block {height}");
         let (reply, _) = oneshot::channel();
         let _ = history.waiters.send(Waiter { height, until: Instant::now() + FAST_POLL, reply });
         thread::sleep(FAST_POLL);
@@ -260,9 +270,11 @@ fn wait(history: &History, height: u64) {
 impl History {
     /// Blocks until a request for the block at `height` would be answered.
     pub(crate) fn wait_for(&self, height: u64) {
-        let mut request = std::pin::pin!(self.catch_up_within(height, Duration::from_secs(60)));
+        let mut deadline = Deadline::after(TIMEOUT);
+        // The request's own limit would not grow on a busy machine.
+        let mut request = std::pin::pin!(self.catch_up_within(height, 100 * TIMEOUT));
         let mut context = std::task::Context::from_waker(std::task::Waker::noop());
-        while request.as_mut().poll(&mut context).is_pending() {
+        while request.as_mut().poll(&mut context).is_pending() && !deadline.has_passed() {
             thread::sleep(FAST_POLL);
         }
     }
@@ -691,9 +703,9 @@ fn damage_that_a_query_meets_is_rebuilt_each_time() {
         }
         let error = history.store.read::<()>(|_| panic!("as redb does")).unwrap_err();
         assert_eq!(error.to_string(), "the history database is unusable: a page cannot be read");
-        let end = Instant::now() + Duration::from_secs(60);
+        let mut deadline = Deadline::after(TIMEOUT);
         while history.store.rebuilds() < round {
-            assert!(Instant::now() < end, "the history is not rebuilt");
+            assert!(!deadline.has_passed(), "the history is not rebuilt");
             let (reply, _) = oneshot::channel();
             history.waiters.send(Waiter { height: 0, until: Instant::now(), reply }).unwrap();
             thread::sleep(FAST_POLL);
@@ -717,9 +729,9 @@ fn history_resumes_after_a_full_disk_without_a_rebuild() {
     fixture.play(2);
     let height = fixture.node.header().height.0;
     let wait_until = |next: Option<&str>| {
-        let end = Instant::now() + Duration::from_secs(60);
+        let mut deadline = Deadline::after(TIMEOUT);
         while history.outage().map(|it| it.next) != next {
-            assert!(Instant::now() < end, "{:?}", history.outage());
+            assert!(!deadline.has_passed(), "{:?}", history.outage());
             history.wait_for(height);
         }
     };

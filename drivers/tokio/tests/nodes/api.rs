@@ -17,10 +17,10 @@ use bitcraps_tokio::ticket::Ticket;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::timeout;
 
-use crate::cluster::{TIMEOUT, until};
+use crate::cluster::until;
 use crate::http::exchange;
+use crate::wait::in_time;
 
 pub(crate) struct Node {
     running: Running,
@@ -55,11 +55,11 @@ impl Node {
     }
 
     pub(crate) async fn execute(&self, operation: OperationRequest) -> TransactionView {
-        timeout(TIMEOUT, self.client.execute(operation, |_| {})).await.unwrap().unwrap()
+        in_time(self.client.execute(operation, |_| {})).await.unwrap().unwrap()
     }
 
     async fn refusal(&self, operation: OperationRequest) -> (Code, String) {
-        match timeout(TIMEOUT, self.client.execute(operation, |_| {})).await.unwrap() {
+        match in_time(self.client.execute(operation, |_| {})).await.unwrap() {
             Err(ClientError::Refused(failure)) => (failure.code, failure.message),
             other => panic!("not refused: {other:?}"),
         }
@@ -106,7 +106,7 @@ async fn a_player_sits_bets_rolls_and_stands_through_the_api() {
     let TransactionState::Final { dice: Some(dice), .. } = rolled.state else {
         panic!("no dice: {rolled:?}")
     };
-    let settled = timeout(TIMEOUT, async {
+    let settled = in_time(async {
         loop {
             if let Some(EventView::Settled { table, round, dice }) = events.next().await.unwrap() {
                 return (table, round, dice);
@@ -203,9 +203,9 @@ async fn stopping_ends_open_streams_and_stalled_requests() {
     let start = b"POST /v1/transactions HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\
                   Content-Type: application/json\r\n\r\n{";
     stalled.write_all(start).await.unwrap();
-    assert_eq!(timeout(TIMEOUT, node.running.stop()).await.unwrap(), Exit::Stopped);
+    assert_eq!(in_time(node.running.stop()).await.unwrap(), Exit::Stopped);
     let rest = async { while let Ok(Some(_)) = events.next().await {} };
-    timeout(TIMEOUT, rest).await.unwrap();
+    in_time(rest).await.unwrap();
     // A process that another test is just starting may hold a copy of the socket for an instant.
     until("nobody listens", async || {
         let error = node.client.status().await.unwrap_err();
@@ -232,7 +232,7 @@ async fn a_ticket_carries_chips_that_only_the_first_reader_gets() {
 
     let home = bitcraps_tokio::data_dir::DataDir::new(&node.data_dir);
     home.accept(&ticket).unwrap();
-    let taken = timeout(TIMEOUT, node.running.redeem_ticket()).await.unwrap().unwrap();
+    let taken = in_time(node.running.redeem_ticket()).await.unwrap().unwrap();
     assert_eq!(taken, Claim::Received(100));
     assert_eq!(node.running.redeem_ticket().await.unwrap(), Claim::None);
     home.accept(&ticket).unwrap();

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::process::Stdio;
 
 use crate::cli::{answer, command, fails, run, text};
-use crate::cluster::{self, Cluster, Member, until};
+use crate::cluster::{Cluster, Member, until};
+use crate::wait::in_time;
 use bitcraps_host::api::{EventView, LineView, OperationRequest};
 use bitcraps_tokio::api_client::Client;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::ChildStdout;
-use tokio::time::timeout;
 
 const SECRET: &str = "meet me behind the casino";
 
@@ -77,7 +77,7 @@ async fn relay_never_sees_direct_message_text() {
 
 /// Reads the command's next line of output.
 async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> String {
-    timeout(cluster::TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap()
+    in_time(lines.next_line()).await.unwrap().unwrap().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -105,7 +105,7 @@ async fn chat_follow_prints_history_and_new_messages() {
     // The command ends with a message when the node stops.
     let mut cluster = cluster;
     cluster.kill(2).await;
-    let end = timeout(cluster::TIMEOUT, following.wait()).await.unwrap().unwrap();
+    let end = in_time(following.wait()).await.unwrap().unwrap();
     assert!(!end.success());
     assert_eq!(lines.next_line().await.unwrap(), None);
 }
@@ -167,7 +167,7 @@ async fn only_tagged_lines_of_the_tables_owner_are_marked_as_notices() {
             let said = async {
                 while !matches!(events.next().await.unwrap().unwrap(), EventView::Said { .. }) {}
             };
-            timeout(cluster::TIMEOUT, said).await.unwrap();
+            in_time(said).await.unwrap();
             assert_eq!(events.last_is_notice(), is_notice, "{words}");
         }
         let said = async || Some(next(&mut watched).await).filter(|it| it.contains(r#""said""#));

@@ -13,14 +13,16 @@ use bitcraps_host::api::{
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::process::Child;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::cli::{BITCRAPS, answer, command_for};
+use crate::deadline::Deadline;
 use crate::process::try_spawn_ready;
+use crate::wait::in_time;
 
 /// The variable that selects another node program for the same tests.
 const NODE: &str = "BITCRAPS_TEST_NODE";
-/// The limit of every wait. Only a failing test reaches it, even on a busy machine.
+/// The limit of every wait on an idle machine. A [`Deadline`] extends it on a busy one.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(150);
 /// The interval at which conditions are polled.
 pub(crate) const LOOK: Duration = Duration::from_millis(20);
@@ -135,7 +137,7 @@ impl Cluster {
 
     /// Waits for the dice key, whose generation changes the state without any transaction.
     pub(crate) async fn has_dice(&self) {
-        let end = Instant::now() + TIMEOUT;
+        let mut deadline = Deadline::after(TIMEOUT);
         loop {
             let mut statuses = Vec::new();
             for member in self.running() {
@@ -145,7 +147,7 @@ impl Cluster {
             if keys.all(|dice| dice.version.is_some() && dice.usable_shares == dice.members) {
                 return;
             }
-            assert!(Instant::now() < end, "somebody has no share of the dice key: {statuses:?}");
+            assert!(!deadline.has_passed(), "somebody has no share of the dice key: {statuses:?}");
             sleep(LOOK).await;
         }
     }
@@ -281,7 +283,7 @@ impl Member {
                 }
             }
         };
-        let done = timeout(TIMEOUT, executed).await;
+        let done = in_time(executed).await;
         done.unwrap_or_else(|_| panic!("{}: {operation:?}: {last_words:?}", self.name))
     }
 
@@ -370,30 +372,30 @@ impl Agreement {
 
 /// Returns the pause before the next poll of a wait that began at `start`, and fails the test once
 /// that has timed out. A poll may run a command, so a long wait polls less often.
-fn pause(what: &str, start: Instant) -> Duration {
-    assert!(start.elapsed() < TIMEOUT, "in vain: {what}");
+fn pause(what: &str, start: Instant, deadline: &mut Deadline) -> Duration {
+    assert!(!deadline.has_passed(), "in vain: {what}");
     (start.elapsed() / 8).clamp(LOOK, 25 * LOOK)
 }
 
 /// Polls `condition` until it returns a value.
 pub(crate) async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
-    let start = Instant::now();
+    let (start, mut deadline) = (Instant::now(), Deadline::after(TIMEOUT));
     loop {
         if let Some(found) = condition().await {
             return found;
         }
-        sleep(pause(what, start)).await;
+        sleep(pause(what, start, &mut deadline)).await;
     }
 }
 
 /// Like [`until`], but blocks the thread.
 pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let start = Instant::now();
+    let (start, mut deadline) = (Instant::now(), Deadline::after(TIMEOUT));
     loop {
         if let Some(found) = condition() {
             return found;
         }
-        std::thread::sleep(pause(what, start).max(5 * LOOK));
+        std::thread::sleep(pause(what, start, &mut deadline).max(5 * LOOK));
     }
 }
 

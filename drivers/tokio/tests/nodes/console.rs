@@ -3,13 +3,13 @@
 use bitcraps_host::api::OperationRequest;
 use bitcraps_tokio::api_client::Client;
 use rustix::process::{Pid, Signal, kill_process};
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, json, run, text};
-use crate::cluster::{TIMEOUT, free_place, until};
+use crate::cluster::{free_place, until};
 use crate::night::Terminal;
 use crate::support::has;
 use crate::terminal;
+use crate::wait::in_time;
 
 async fn interrupt(terminal: &mut Terminal) {
     let pid = Pid::from_raw(terminal.process.id().unwrap().cast_signed()).unwrap();
@@ -136,7 +136,7 @@ async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
     terminal.wait_for("42nd line").await;
     let client = Client::new(&home);
     let pause = client.execute(OperationRequest::Pause { table: 1 }, |_| {});
-    timeout(TIMEOUT, pause).await.expect("the job is suspended").unwrap();
+    in_time(pause).await.expect("the job is suspended").unwrap();
 
     terminal.press(&["clear; echo $((6 * 9))th line; fg", "Enter"]).await;
     terminal.wait_for("54th line").await;

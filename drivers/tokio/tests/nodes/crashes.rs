@@ -22,6 +22,7 @@ use crate::cluster::{free_place, until};
 use crate::night::Terminal;
 use crate::process::send_sigterm;
 use crate::sampling;
+use crate::wait::in_time;
 
 /// Part of the line with the group link.
 const LINK: &str = "ticket3";
@@ -266,7 +267,7 @@ impl Relocation {
 pub(crate) async fn pay_and_count(node: &Terminal, payee: &str) -> u64 {
     let transfer = OperationRequest::Transfer { to: payee.to_owned(), amount: 1 };
     let pay = async || node.client.execute(transfer.clone(), |_| {}).await.ok();
-    let paid = tokio::time::timeout(crate::cluster::TIMEOUT, until("a payment is final", pay));
+    let paid = in_time(until("a payment is final", pay));
     paid.await.expect("a payment becomes final");
     node.client.account(payee).await.unwrap().balance
 }

@@ -2,7 +2,7 @@
 //! without gaps or duplicates.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_host::api::{EventView, OperationRequest, TableView};
 use bitcraps_protocol::craps::Rules;
@@ -14,6 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
 use crate::cluster::{Cluster, LOOK, TIMEOUT, until};
+use crate::deadline::Deadline;
+use crate::wait::in_time;
 
 /// The number of times that a stream is disconnected.
 const CUTS: usize = 100;
@@ -45,6 +47,16 @@ async fn read_on(
     timeout(limit, all).await.unwrap_or(false)
 }
 
+/// Reads up to the event that `is_last`, which must come.
+async fn read_to(
+    client: &Client,
+    seen: &mut Vec<EventView>,
+    last_id: &mut Option<String>,
+    is_last: impl Fn(&EventView) -> bool,
+) {
+    assert_eq!(in_time(read_on(client, seen, last_id, Duration::MAX, is_last)).await, Ok(true));
+}
+
 /// Bets and throws; the number of the roll.
 async fn try_roll(client: &Client, table: u32) -> Result<u64, ClientError> {
     let TableView { round, point, .. } = client.table(table).await?;
@@ -56,11 +68,11 @@ async fn try_roll(client: &Client, table: u32) -> Result<u64, ClientError> {
 
 /// Completes a roll, even if an earlier attempt was interrupted.
 async fn roll(client: &Client, table: u32) -> u64 {
-    let end = Instant::now() + TIMEOUT;
+    let mut deadline = Deadline::after(TIMEOUT);
     loop {
         match try_roll(client, table).await {
             Ok(round) => return round,
-            Err(error) => assert!(Instant::now() < end, "{error}"),
+            Err(error) => assert!(!deadline.has_passed(), "{error}"),
         }
         sleep(LOOK).await;
     }
@@ -96,9 +108,9 @@ async fn resumed_stream_has_no_gaps_or_duplicates() {
             roll(&client, table).await;
         }
     });
-    let (mut cuts, end) = (0, Instant::now() + 5 * TIMEOUT);
+    let (mut cuts, mut deadline) = (0, Deadline::after(5 * TIMEOUT));
     while cuts < CUTS || seen.len() <= CUTS {
-        assert!(Instant::now() < end, "{} events in {cuts} cuts", seen.len());
+        assert!(!deadline.has_passed(), "{} events in {cuts} cuts", seen.len());
         cuts += 1;
         let limit = Duration::from_micros(rng.below(30_000));
         read_on(&node.client, &mut seen, &mut last_id, limit, |_| false).await;
@@ -107,7 +119,7 @@ async fn resumed_stream_has_no_gaps_or_duplicates() {
     let last = roll(&node.client, table).await;
     let is_last =
         |event: &EventView| matches!(event, EventView::Settled { round, .. } if *round == last);
-    assert!(read_on(&node.client, &mut seen, &mut last_id, TIMEOUT, is_last).await);
+    read_to(&node.client, &mut seen, &mut last_id, is_last).await;
     until("the other reader has come as far", async || {
         (expected.lock().unwrap().len() >= seen.len()).then_some(())
     })
@@ -128,7 +140,7 @@ async fn events_are_delivered_once_across_node_kills() {
         let round = client.table(table).await.unwrap().round;
         let is_here = |event: &EventView| matches!(event, EventView::Settled { round: settled, .. } if *settled == round);
         roll(&client, table).await;
-        assert!(read_on(&client, &mut seen, &mut last_id, TIMEOUT, is_here).await);
+        read_to(&client, &mut seen, &mut last_id, is_here).await;
         // This one is missed.
         roll(&client, table).await;
         cluster.kill(0).await;
@@ -138,7 +150,7 @@ async fn events_are_delivered_once_across_node_kills() {
     let last = roll(&client, table).await;
     let is_last =
         |event: &EventView| matches!(event, EventView::Settled { round, .. } if *round == last);
-    assert!(read_on(&client, &mut seen, &mut last_id, TIMEOUT, is_last).await);
+    read_to(&client, &mut seen, &mut last_id, is_last).await;
     let heights = seen.iter().filter_map(|event| match event {
         EventView::Finalized { height, .. } => Some(*height),
         _ => None,
@@ -184,7 +196,7 @@ async fn raw(node: &Node, path: &str, headers: &str, enough: &str) -> String {
             assert_ne!(stream.read_buf(&mut answer).await.unwrap(), 0);
         }
     };
-    timeout(TIMEOUT, read).await.unwrap();
+    in_time(read).await.unwrap();
     String::from_utf8(answer).unwrap()
 }
 

@@ -7,10 +7,10 @@ use bitcraps_host::api::OperationRequest;
 use bitcraps_tokio::api_client::Client;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, answer, command, fails, json};
-use crate::cluster::{Cluster, TIMEOUT, until};
+use crate::cluster::{Cluster, until};
+use crate::wait::in_time;
 
 async fn assert_refused(data_dir: &Path, arguments: &[&str], reason: &str) {
     let error = fails(data_dir, arguments).await;
@@ -67,7 +67,7 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     let mut lines = BufReader::new(play.stdout.take().unwrap()).lines();
     let mut hear = async |text: &str| {
         let heard = async { while !lines.next_line().await.unwrap().unwrap().contains(text) {} };
-        timeout(TIMEOUT, heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
+        in_time(heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
     };
     run(away, &["rebuy"]).await;
     hear("Request from =1+1").await;

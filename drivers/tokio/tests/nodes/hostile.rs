@@ -39,8 +39,9 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::cluster::{Cluster, Member, TIMEOUT, until};
+use crate::cluster::{Cluster, Member, until};
 use crate::support::has_loopback_aliases;
+use crate::wait::in_time;
 
 /// The maximum growth of a node's resident memory during a test, in bytes.
 const GROWTH: u64 = 48 * 1024 * 1024;
@@ -54,7 +55,7 @@ const EPOCH: Epoch = Epoch(1);
 async fn connect_from(host: u8, member: &Member) -> TcpStream {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(SocketAddr::from(([127, 0, 0, host], 0))).unwrap();
-    timeout(TIMEOUT, socket.connect(member.place.parse().unwrap())).await.unwrap().unwrap()
+    in_time(socket.connect(member.place.parse().unwrap())).await.unwrap().unwrap()
 }
 
 async fn connect(member: &Member) -> TcpStream {
@@ -64,7 +65,7 @@ async fn connect(member: &Member) -> TcpStream {
 /// Waits until the other side has ended the connection.
 async fn ended(stream: &mut TcpStream) {
     let end = async { while stream.read(&mut [0; 1024]).await.is_ok_and(|count| count > 0) {} };
-    timeout(TIMEOUT, end).await.expect("the node ends the connection");
+    in_time(end).await.expect("the node ends the connection");
 }
 
 async fn write_frame(stream: &mut TcpStream, frame: &[u8]) {
@@ -74,7 +75,7 @@ async fn write_frame(stream: &mut TcpStream, frame: &[u8]) {
 }
 
 async fn read_frame(stream: &mut TcpStream) -> Vec<u8> {
-    let length = timeout(TIMEOUT, stream.read_u32()).await.unwrap().unwrap();
+    let length = in_time(stream.read_u32()).await.unwrap().unwrap();
     let mut frame = vec![0; length as usize];
     stream.read_exact(&mut frame).await.unwrap();
     frame
@@ -89,7 +90,7 @@ async fn blamed(events: &mut Events) -> String {
             }
         }
     };
-    timeout(TIMEOUT, next).await.unwrap_or_else(|_| "no fault".to_owned())
+    in_time(next).await.unwrap_or_else(|_| "no fault".to_owned())
 }
 
 async fn network(member: &Member) -> NetworkId {
@@ -271,7 +272,7 @@ impl Guest {
     }
 
     async fn take(&mut self) -> bool {
-        let read = timeout(TIMEOUT, self.stream.read_buf(&mut self.received)).await;
+        let read = in_time(self.stream.read_buf(&mut self.received)).await;
         if !read.expect("the node says something").is_ok_and(|count| count > 0) {
             return false;
         }
@@ -330,7 +331,7 @@ impl Guest {
     /// Waits until the node has ended the connection.
     async fn dropped(mut self) {
         let end = async { while self.exchange().await {} };
-        timeout(TIMEOUT, end).await.expect("the node ends the connection");
+        in_time(end).await.expect("the node ends the connection");
     }
 }
 
@@ -640,7 +641,7 @@ async fn denied_and_banned_peers_are_refused_and_listed() {
                 }
             }
         };
-        let told = timeout(TIMEOUT, told).await.unwrap();
+        let told = in_time(told).await.unwrap();
         assert_eq!(told, (Some(cheat.peer().to_string()), expected.to_owned()));
         guest.dropped().await;
     }
@@ -886,7 +887,7 @@ async fn equivocating_validator_is_marked_and_removed_without_a_vote() {
             }
         }
     };
-    assert_eq!(timeout(TIMEOUT, told).await.unwrap(), index.0);
+    assert_eq!(in_time(told).await.unwrap(), index.0);
     for _ in 0..4 {
         member.pay(&to).await;
     }

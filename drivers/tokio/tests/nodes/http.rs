@@ -6,9 +6,8 @@ use std::path::Path;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::UnixStream;
-use tokio::time::timeout;
 
-use crate::cluster::TIMEOUT;
+use crate::wait::in_time;
 
 pub(crate) const JSON: &str = "Content-Type: application/json\r\n";
 
@@ -40,7 +39,7 @@ pub(crate) async fn exchange(
     // A server may answer and close before it has read everything.
     let _ = stream.write_all(request).await;
     let mut bytes = Vec::new();
-    let _ = timeout(TIMEOUT, stream.read_to_end(&mut bytes)).await.unwrap();
+    let _ = in_time(stream.read_to_end(&mut bytes)).await.unwrap();
     let response = Response::parse(&String::from_utf8_lossy(&bytes));
     (response.status, response.json())
 }

@@ -9,8 +9,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixListener;
 
 use crate::cli::{BITCRAPS, answer, json, run, text};
-use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
+use crate::cluster::{CHIPS, Cluster, until};
 use crate::http::{JSON, request, unix};
+use crate::wait::in_time;
 
 fn keyed(client: &Client, key: &str) -> Client {
     client.with_idempotency_key(Some(key.parse().unwrap())).with_retries(60)
@@ -22,7 +23,7 @@ fn transfer(to: &str, amount: u64) -> OperationRequest {
 
 async fn pay(client: &Client, key: &str, to: &str, amount: u64) -> Result<TransactionView, Code> {
     let client = keyed(client, key);
-    let paid = tokio::time::timeout(TIMEOUT, client.execute(transfer(to, amount), |_| {})).await;
+    let paid = in_time(client.execute(transfer(to, amount), |_| {})).await;
     paid.unwrap().map_err(|error| match error {
         ClientError::Refused(failure) => failure.code,
         other => panic!("{other}"),

@@ -5,13 +5,12 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_host::api::{OperationRequest, TransactionState};
 use bitcraps_tokio::api_client::Client;
-use tokio::process::Child;
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, answer, command, fails};
-use crate::cluster::{Cluster, TIMEOUT, until};
+use crate::cluster::{Cluster, until};
 use crate::epochs::RELEASED;
-use crate::process::spawn_ready;
+use crate::night::Terminal;
+use crate::wait::in_time;
 
 impl Cluster {
     /// A member bets and throws the dice; the roll's number.
@@ -51,10 +50,15 @@ impl Cluster {
     }
 }
 
-/// Joins with a ticket, and collects the node's output until it is ready.
-async fn join(home: &Path, ticket: &str, flags: &[&str]) -> (Child, Vec<String>) {
+/// Joins with a ticket, and waits until the node is ready and has its `chips`. A slow one reports
+/// that it is ready first.
+async fn join(home: &Path, ticket: &str, flags: &[&str], chips: u64) -> Terminal {
     let arguments = [&["join", ticket, "--listen", "127.0.0.1:0"], flags].concat();
-    spawn_ready(command(home, &arguments)).await
+    let mut node = Terminal::attach("newcomer", home.to_owned(), command(home, &arguments));
+    node.prints_or_exits("ready: ").await.unwrap();
+    let received = node.prints_or_exits(&format!("received {chips} ")).await;
+    assert_eq!(received, Ok(format!("received {chips} chips")));
+    node
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -112,20 +116,17 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
         [("carol", &old, 100, &[][..]), ("dave", &light, 70, &["--light"])]
     {
         let home = cluster.home(name);
-        let (mut node, said) = join(&home, ticket, flags).await;
-        assert!(said.contains(&format!("received {chips} chips")), "{said:?}");
+        let mut node = join(&home, ticket, flags, chips).await;
         let client = Client::new(&home);
         let is_there = async || (client.status().await.ok()?.epoch == 5).then_some(());
         until("the newcomer is in epoch 5", is_there).await;
-        node.kill().await.unwrap();
+        node.process.kill().await.unwrap();
     }
     // A new ticket names the beginning of epoch 5.
     let new = cluster.says(3, &["invite", "--chips", "30"]).await;
     assert!(new.starts_with("ticket2"), "{new}");
     let erin = cluster.home("erin");
-    let (mut node, said) = join(&erin, &new, &[]).await;
-    assert!(said.contains(&"received 30 chips".to_owned()), "{said:?}");
-    node.kill().await.unwrap();
+    join(&erin, &new, &[], 30).await.process.kill().await.unwrap();
     // In a network that began epoch 5 in another way, the same ticket leads nowhere.
     let milestone = std::fs::read_to_string(erin.join("milestone")).unwrap();
     let start = ["node", "--listen", "127.0.0.1:0"];
@@ -134,7 +135,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
         (milestone[..9].to_owned(), "is damaged"),
     ] {
         std::fs::write(erin.join("milestone"), kept).unwrap();
-        let said = timeout(TIMEOUT, fails(&erin, &start)).await.unwrap();
+        let said = in_time(fails(&erin, &start)).await.unwrap();
         assert!(said.contains(why), "{said}");
     }
 

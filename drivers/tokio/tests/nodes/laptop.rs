@@ -6,10 +6,10 @@ use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
 use tokio::net::TcpSocket;
 use tokio::process::{Child, Command};
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, answer, json};
-use crate::cluster::{TIMEOUT, free_place, until};
+use crate::cluster::{free_place, until};
+use crate::wait::in_time;
 
 /// A running `host` whose invitation has been printed.
 struct Host {
@@ -62,7 +62,7 @@ async fn read_until(pipe: impl AsyncRead + Unpin, text: &str) -> String {
             }
         }
     };
-    timeout(TIMEOUT, found).await.expect(text)
+    in_time(found).await.expect(text)
 }
 
 #[tokio::test]

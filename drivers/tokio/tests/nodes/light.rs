@@ -4,12 +4,12 @@
 use std::path::Path;
 
 use crate::cli::{BITCRAPS, answer, command, command_for, fails, json, run};
-use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
+use crate::cluster::{CHIPS, Cluster, until};
 use crate::process::{send_sigterm, spawn_ready};
+use crate::wait::in_time;
 use bitcraps_host::api::{OperationRequest, StatusView};
 use bitcraps_tokio::api_client::Client;
 use tokio::process::Child;
-use tokio::time::timeout;
 
 /// Starts a light node and waits until it is ready. Also returns its last output.
 pub(crate) async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {
@@ -21,7 +21,7 @@ pub(crate) async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Chil
 
 async fn terminate(mut process: Child) {
     send_sigterm(process.id().unwrap());
-    timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
+    in_time(process.wait()).await.unwrap().unwrap();
 }
 
 /// Redeems a ticket with a light node of this program, which `join` has prepared. The node plays
@@ -217,7 +217,7 @@ async fn light_node_serves_only_verified_data() {
         kept.waiting_for,
         "no full node is linked, so headers and proofs cannot be requested"
     );
-    let said = timeout(TIMEOUT, fails(&data_dir, &["balance"])).await.unwrap();
+    let said = in_time(fails(&data_dir, &["balance"])).await.unwrap();
     assert!(said.contains("no full node is linked to query"), "{said}");
 
     // A validator's key votes.

@@ -7,11 +7,11 @@ use bitcraps_host::api::route::CONNECTIONS;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, fails};
-use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
+use crate::cluster::{CHIPS, Cluster, until};
 use crate::http::{JSON, request};
+use crate::wait::in_time;
 
 async fn send(socket: &Path, bytes: &[u8]) -> UnixStream {
     let mut stream =
@@ -30,7 +30,7 @@ pub(crate) async fn owner_gets_through(program: PathBuf) {
     for number in 2..=70 {
         let mut stream = send(&socket, &request("GET /v1/events", "", "")).await;
         let mut status = [0; 12];
-        timeout(TIMEOUT, stream.read_exact(&mut status)).await.unwrap().unwrap();
+        in_time(stream.read_exact(&mut status)).await.unwrap().unwrap();
         assert_eq!(&status, if number <= CONNECTIONS { b"HTTP/1.1 200" } else { b"HTTP/1.1 503" });
         open.push(stream);
     }

@@ -20,6 +20,8 @@ mod console;
 mod contest;
 mod crashes;
 mod damage;
+#[path = "../../../host/tests/shared/deadline.rs"]
+mod deadline;
 mod disk;
 mod docs;
 mod doctor;
@@ -89,6 +91,7 @@ mod terms;
 mod tiers;
 mod tournament;
 mod validate;
+mod wait;
 mod walkthrough;
 mod web;
 mod words;

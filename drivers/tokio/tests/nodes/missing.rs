@@ -5,10 +5,10 @@ use std::process::Stdio;
 use bitcraps_host::api::{AccountView, ConditionView};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncReadExt as _;
-use tokio::time::timeout;
 
 use crate::cli::{BITCRAPS, answer, command};
-use crate::cluster::{Cluster, TIMEOUT, free_place, until};
+use crate::cluster::{Cluster, free_place, until};
+use crate::wait::in_time;
 
 /// A user who stops waiting learns that the payment may still execute, and can cancel it.
 #[tokio::test]
@@ -37,14 +37,14 @@ async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
     let waits_for = format!("Waiting for {} (not reachable since ", &gone[..8]);
     let mut bytes = [0; 1024];
     while !said.contains(&waits_for) {
-        let read = timeout(TIMEOUT, stderr.read(&mut bytes)).await.expect(&said).unwrap();
+        let read = in_time(stderr.read(&mut bytes)).await.expect(&said).unwrap();
         assert!(read > 0, "{said}");
         said.push_str(&String::from_utf8_lossy(&bytes[..read]));
     }
     let process = Pid::from_raw(paying.id().unwrap().try_into().unwrap()).unwrap();
     kill_process(process, Signal::INT).unwrap();
-    assert_eq!(timeout(TIMEOUT, paying.wait()).await.unwrap().unwrap().code(), Some(130));
-    timeout(TIMEOUT, stderr.read_to_string(&mut said)).await.unwrap().unwrap();
+    assert_eq!(in_time(paying.wait()).await.unwrap().unwrap().code(), Some(130));
+    in_time(stderr.read_to_string(&mut said)).await.unwrap().unwrap();
     assert!(said.contains("It remains valid for 10,000 blocks"), "{said}");
 
     let (canceled, ()) = tokio::join!(answer(&home, &["cancel"]), cluster.restart(1));

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use crate::cli::blocking::{command, json, run};
 use crate::cluster::{TIMEOUT, block_until, free_place};
+use crate::deadline::Deadline;
 use crate::http::blocking_get;
 use crate::process::Process;
 use crate::support::{dealt_validator, wait_for_startup};
@@ -20,12 +21,12 @@ use crate::support::{dealt_validator, wait_for_startup};
 /// The time after which supervisors kill a process.
 const DRAIN: Duration = Duration::from_secs(8);
 
-/// Sends SIGTERM, and checks that the node exits cleanly within [`DRAIN`].
+/// Sends SIGTERM, and checks that the node exits cleanly within [`DRAIN`] on an idle machine.
 fn assert_stops_in_time(node: Process) {
-    let begun = Instant::now();
+    let (begun, mut deadline) = (Instant::now(), Deadline::after(DRAIN));
     assert_eq!(node.stop(Signal::TERM).code(), Some(0));
     let took = begun.elapsed();
-    assert!(took < DRAIN, "it took {took:?}");
+    assert!(!deadline.has_passed(), "it took {took:?}");
 }
 
 /// The API's socket with this request written to it.

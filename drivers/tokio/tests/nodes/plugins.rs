@@ -14,7 +14,8 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::cli::{answer, fails, run};
-use crate::cluster::{Cluster, Member, TIMEOUT, until};
+use crate::cluster::{Cluster, Member, until};
+use crate::wait::in_time;
 
 const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/plugins");
 
@@ -403,7 +404,7 @@ async fn stopping_a_node_terminates_even_unresponsive_plugins() {
     let mut process = member.process.take().unwrap();
     let group = Pid::from_raw(process.id().unwrap().cast_signed()).unwrap();
     kill_process(group, Signal::TERM).unwrap();
-    let ended = timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
+    let ended = in_time(process.wait()).await.unwrap().unwrap();
     assert!(ended.success());
     assert_eq!(std::fs::read_to_string(said).unwrap(), "bye\n");
     assert!(test_kill_process(Pid::from_raw(id.trim().parse().unwrap()).unwrap()).is_err());
@@ -420,11 +421,11 @@ async fn a_killed_node_takes_its_plugins_and_their_children_with_it() {
          exec 3<>/dev/tcp/127.0.0.1/{port}; read event; sleep 600 & echo >&3; wait']\n"
     );
     with_plugins(&mut cluster, 0, &plugins).await;
-    let (mut stream, _) = timeout(TIMEOUT, listener.accept()).await.unwrap().unwrap();
+    let (mut stream, _) = in_time(listener.accept()).await.unwrap().unwrap();
     cluster.members[0].open_table(1000).await;
-    assert_eq!(timeout(TIMEOUT, stream.read_u8()).await.unwrap().unwrap(), b'\n');
+    assert_eq!(in_time(stream.read_u8()).await.unwrap().unwrap(), b'\n');
     cluster.kill(0).await;
-    assert_eq!(timeout(TIMEOUT, stream.read(&mut [0])).await.unwrap().unwrap(), 0);
+    assert_eq!(in_time(stream.read(&mut [0])).await.unwrap().unwrap(), 0);
 }
 
 #[tokio::test]

@@ -8,9 +8,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncBufReadExt as _;
-use tokio::time::timeout;
 
-use crate::cluster::TIMEOUT;
+use crate::wait::in_time;
 
 /// The start of the line that a node prints when it accepts commands.
 const READY: &str = "ready: ";
@@ -112,7 +111,7 @@ pub(crate) async fn try_spawn_ready(
         }
         Err(format!("{:?} ended: {lines:?}", command.as_std()))
     };
-    let lines = timeout(TIMEOUT, ready).await.unwrap()?;
+    let lines = in_time(ready).await.unwrap()?;
     // A full pipe would block the node.
     tokio::spawn(async move { while let Ok(Some(_)) = stdout.next_line().await {} });
     Ok((child, lines))

@@ -6,12 +6,12 @@ use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
-use tokio::time::timeout;
 
 use crate::cli::blocking::json;
 use crate::cli::{answer, command};
-use crate::cluster::{TIMEOUT, free_place, until};
+use crate::cluster::{free_place, until};
 use crate::night::Terminal;
+use crate::wait::in_time;
 
 fn start(directory: &Path, target: &str) -> Terminal {
     let listen = free_place();
@@ -75,7 +75,7 @@ async fn ctrl_c_ends_the_wait_for_a_hanging_target() {
     for (arguments, notice) in waits {
         let mut process = command(&host.home, arguments).stderr(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(process.stderr.take().unwrap()).lines();
-        let line = timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap();
+        let line = in_time(lines.next_line()).await.unwrap().unwrap().unwrap();
         assert!(line.starts_with(notice), "{line}");
         process.kill().await.unwrap();
     }

@@ -3,19 +3,21 @@
 
 use std::path::Path;
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_host::api::OperationRequest;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::api::Node;
 use crate::cli::{BITCRAPS, command, fails, text};
 use crate::cluster::{TIMEOUT, free_place, until};
+use crate::deadline::Deadline;
 use crate::night;
 use crate::process::send_sigterm;
 use crate::support::has;
+use crate::wait::in_time;
 
 /// A field bet wins on 16 of 36 rolls: so many lose in a row once in 10 billion times.
 const ROLLS: usize = 40;
@@ -54,13 +56,13 @@ impl Terminal {
 
     /// Waits until the terminal shows one of these texts, and returns all that it shows.
     async fn wait_for_any(&self, texts: &[&str]) -> String {
-        let begun = Instant::now();
+        let mut deadline = Deadline::after(TIMEOUT);
         loop {
             let picture = self.picture().await;
             if texts.iter().any(|text| picture.contains(text)) {
                 return picture;
             }
-            assert!(begun.elapsed() < TIMEOUT, "no {texts:?} in:\n{picture}");
+            assert!(!deadline.has_passed(), "no {texts:?} in:\n{picture}");
             sleep(Duration::from_millis(50)).await;
         }
     }
@@ -151,7 +153,7 @@ async fn a_pipe_gets_lines_and_gives_commands() {
             }
             panic!("it never said {text:?}");
         };
-        timeout(TIMEOUT, heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
+        in_time(heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
     };
     let mut type_line =
         async |line: &str| typed.write_all(format!("{line}\n").as_bytes()).await.unwrap();
@@ -167,7 +169,7 @@ async fn a_pipe_gets_lines_and_gives_commands() {
     hear("roll 1: ").await;
     hear("You have").await;
     type_line("quit").await;
-    let output = timeout(TIMEOUT, play.wait_with_output()).await.unwrap().unwrap();
+    let output = in_time(play.wait_with_output()).await.unwrap().unwrap();
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && complaints.contains("nonsense"), "{complaints}");
 }
@@ -204,7 +206,7 @@ async fn terminals_go_from_the_lobby_to_a_rematch() {
     let mut plain = plain.spawn().unwrap();
     let mut lines = BufReader::new(plain.stdout.take().unwrap()).lines();
     let mut hear = async |text: &str| loop {
-        let line = timeout(TIMEOUT, lines.next_line()).await.expect(text).unwrap().expect(text);
+        let line = in_time(lines.next_line()).await.expect(text).unwrap().expect(text);
         if line.contains(text) {
             break;
         }
@@ -223,7 +225,7 @@ async fn terminals_go_from_the_lobby_to_a_rematch() {
     assert!(!picture.contains('['), "notices are not chat: {picture}");
 
     host.runs(&["table", "close", "1"]).await;
-    let ended = timeout(TIMEOUT, plain.wait_with_output()).await.unwrap().unwrap();
+    let ended = in_time(plain.wait_with_output()).await.unwrap().unwrap();
     assert_eq!(ended.status.code(), Some(1));
     assert!(text(&ended.stderr).contains("join the next night with"), "{ended:?}");
     owner.wait_for("e play again with equal chips").await;

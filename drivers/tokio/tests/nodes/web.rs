@@ -18,12 +18,13 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::cluster::TIMEOUT;
+use crate::wait::in_time;
 
 const CHIPS: u64 = 500;
 
@@ -60,7 +61,7 @@ impl Site {
         let mut stream = TcpStream::connect(self.at).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = Vec::new();
-        timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
+        in_time(stream.read_to_end(&mut answer)).await.unwrap().unwrap();
         let end = answer.windows(4).position(|four| four == b"\r\n\r\n").expect("a head");
         let body = answer.split_off(end + 4);
         (String::from_utf8(answer).unwrap().to_lowercase(), body)
@@ -146,7 +147,7 @@ async fn websocket_rejects_foreign_origins_and_invalid_messages() {
         // It may be closed before all of it is sent.
         let _ = socket.send(message).await;
         let ended = async { while let Some(Ok(_)) = socket.next().await {} };
-        timeout(TIMEOUT, ended).await.unwrap();
+        in_time(ended).await.unwrap();
     }
     site.running.stop().await;
 }
@@ -157,7 +158,7 @@ async fn a_websocket_limits_pings() {
     let mut socket = socket(site.at, &format!("http://{}", site.at)).await.unwrap();
     let mut pongs = 0;
     while pongs < 1000 && socket.send(Message::Ping(vec![0; 125].into())).await.is_ok() {
-        match timeout(TIMEOUT, socket.next()).await.unwrap() {
+        match in_time(socket.next()).await.unwrap() {
             Some(Ok(message)) => pongs += usize::from(message.is_pong()),
             Some(Err(_)) | None => break,
         }
@@ -179,7 +180,7 @@ async fn one_address_gets_up_to_64_page_connections() {
             let mut stream = TcpStream::connect(site.at).await.unwrap();
             let request = "GET /network.json HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
             stream.write_all(request.as_bytes()).await.unwrap();
-            assert!(timeout(TIMEOUT, stream.read_u8()).await.unwrap().is_ok());
+            assert!(in_time(stream.read_u8()).await.unwrap().is_ok());
             kept.push(stream);
         }
         sockets.push(socket(site.at, &own).await.unwrap());
@@ -235,7 +236,7 @@ impl Browser {
                 sleep(Duration::from_millis(10)).await;
             }
         };
-        timeout(TIMEOUT, proved).await.unwrap();
+        in_time(proved).await.unwrap();
     }
 
     pub(crate) async fn ask(&mut self, request: Value) -> Value {
@@ -247,7 +248,7 @@ impl Browser {
         let (now, request): (_, PageRequest) =
             (self.now(), serde_json::from_value(request).unwrap());
         self.page.request(now, self.number, request).unwrap();
-        timeout(TIMEOUT, self.answer()).await.unwrap()
+        in_time(self.answer()).await.unwrap()
     }
 
     async fn answer(&mut self) -> Result<Value, String> {
@@ -341,7 +342,7 @@ async fn more_pages_than_links_stay_connected() {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(TIMEOUT, are_counted).await.unwrap();
+    in_time(are_counted).await.unwrap();
     site.running.stop().await;
 }
 
@@ -433,10 +434,10 @@ async fn a_page_behind_the_proxy_of_the_manual_is_linked() {
             }
         }
     };
-    let mut socket = timeout(TIMEOUT, linked).await.unwrap();
+    let mut socket = in_time(linked).await.unwrap();
     // A message that is not a frame ends the link, which shows that it arrived.
     socket.send(Message::text("hello")).await.unwrap();
     let ended = async { while let Some(Ok(_)) = socket.next().await {} };
-    timeout(TIMEOUT, ended).await.unwrap();
+    in_time(ended).await.unwrap();
     site.running.stop().await;
 }
