@@ -109,7 +109,11 @@ fn node(handle: &Handle) -> CheckView {
     if since_heartbeat < STALL_TIMEOUT {
         return CheckView::passed("node", "running");
     }
-    let next = "restart it, and check the disk: it may be blocked on a write";
+    let next = if handle.diagnosis().findings().is_blocked {
+        "restart it, and check the disk: it is blocked on a write"
+    } else {
+        "check the machine's CPU load and memory, and restart the node"
+    };
     CheckView::failed("node", "stuck".into(), Some(since), next)
 }
 

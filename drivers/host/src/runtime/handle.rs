@@ -17,7 +17,7 @@ use bitcraps_store::history::History;
 use bytes::Bytes;
 
 use crate::runtime::contacts::{Away, Roster, Unreachable};
-use crate::runtime::diagnosis::Diagnosis;
+use crate::runtime::diagnosis::{Activity, Diagnosis, Writes};
 use crate::runtime::gateways::Gateways;
 use crate::runtime::inbox::{Input, Shared};
 use crate::runtime::life::Phase;
@@ -26,6 +26,7 @@ use crate::runtime::metrics::Metrics;
 use crate::runtime::services::Services;
 use crate::runtime::status::{HaltCell, StatusCell};
 use crate::sys::sync::{Arc, StdArc, lock};
+use crate::sys::threads::Runnable;
 
 /// The maximum number of blocks in a page. Reading them blocks the node's thread for a few
 /// milliseconds.
@@ -303,6 +304,29 @@ impl Handle {
     /// Whether the node has stopped.
     pub fn has_stopped(&self) -> bool {
         self.inbox.is_closed()
+    }
+
+    /// Returns what the threads of this process do at the moment, except the calling one.
+    #[doc(hidden)]
+    pub fn activity(&self) -> Activity {
+        let writes = Writes {
+            journal: self.diagnosis().disk.current().is_some(),
+            history: self.history.as_deref().is_some_and(History::is_using_disk),
+        };
+        Activity::of(writes, Runnable::now().as_ref())
+    }
+
+    /// Names the part that a shutdown is waiting for. They end in this order.
+    #[doc(hidden)]
+    pub fn unfinished_part(&self) -> &'static str {
+        if !self.has_stopped() {
+            return "the node's thread";
+        }
+        match self.history.as_deref() {
+            Some(history) if !history.is_stopping() => "a worker thread",
+            Some(history) if !history.has_ended() => "the history index",
+            Some(_) | None => "a plugin, a link or the API",
+        }
     }
 
     fn request(&self, input: Input) {

@@ -33,6 +33,8 @@ mod tests;
 mod workers;
 
 pub use contacts::{Away, Unreachable};
+#[doc(hidden)]
+pub use diagnosis::Activity;
 pub use gateways::{Gateways, KeyService, Route};
 pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
 pub(crate) use host::check_light_key;

@@ -14,6 +14,7 @@ pub(crate) mod process;
 #[cfg(unix)]
 pub mod socket;
 pub(crate) mod sync;
+pub(crate) mod threads;
 #[cfg(windows)]
 pub mod windows;
 

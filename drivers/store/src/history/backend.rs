@@ -7,7 +7,8 @@
 use std::fs::File;
 use std::io;
 use std::ops::Bound;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
 use redb::backends::FileBackend;
 use redb::{BackendError, StorageBackend};
@@ -21,33 +22,43 @@ pub(super) struct Backend {
     /// A second handle of the same file.
     file: File,
     unsynced_bytes: AtomicUsize,
+    /// The number of reads, writes and syncs in progress.
+    calls: Arc<AtomicU32>,
     /// Lets a test fill the disk.
     #[cfg(test)]
-    is_full: std::sync::Arc<std::sync::atomic::AtomicBool>,
+    is_full: Arc<std::sync::atomic::AtomicBool>,
 }
 
 impl Backend {
-    pub(super) fn new(file: File) -> io::Result<Self> {
+    pub(super) fn new(file: File, calls: Arc<AtomicU32>) -> io::Result<Self> {
         let inner = FileBackend::new(file.try_clone()?);
         Ok(Self {
             inner,
             file,
             unsynced_bytes: AtomicUsize::new(0),
+            calls,
             #[cfg(test)]
-            is_full: std::sync::Arc::default(),
+            is_full: Arc::default(),
         })
     }
 
     #[cfg(test)]
-    pub(super) fn full_while(self, is_full: std::sync::Arc<std::sync::atomic::AtomicBool>) -> Self {
+    pub(super) fn full_while(self, is_full: Arc<std::sync::atomic::AtomicBool>) -> Self {
         Self { is_full, ..self }
+    }
+
+    fn counted<T>(&self, call: impl FnOnce() -> T) -> T {
+        self.calls.fetch_add(1, Ordering::Relaxed);
+        let result = call();
+        self.calls.fetch_sub(1, Ordering::Relaxed);
+        result
     }
 }
 
 impl StorageBackend for Backend {
     fn sync_data(&self) -> Result<(), BackendError> {
         self.unsynced_bytes.store(0, Ordering::Relaxed);
-        Ok(crate::files::sync_data(&self.file)?)
+        Ok(self.counted(|| crate::files::sync_data(&self.file))?)
     }
 
     fn len(&self) -> Result<u64, BackendError> {
@@ -55,11 +66,11 @@ impl StorageBackend for Backend {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        self.inner.read(offset, out)
+        self.counted(|| self.inner.read(offset, out))
     }
 
     fn set_len(&self, len: u64) -> Result<(), BackendError> {
-        self.inner.set_len(len)
+        self.counted(|| self.inner.set_len(len))
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
@@ -67,7 +78,7 @@ impl StorageBackend for Backend {
         if self.is_full.load(Ordering::SeqCst) {
             return Err(io::Error::from(io::ErrorKind::StorageFull).into());
         }
-        self.inner.write(offset, data)?;
+        self.counted(|| self.inner.write(offset, data))?;
         let unsynced = self.unsynced_bytes.fetch_add(data.len(), Ordering::Relaxed) + data.len();
         if unsynced >= MAX_UNSYNCED_BYTES { self.sync_data() } else { Ok(()) }
     }
@@ -113,7 +124,7 @@ mod tests {
 
     #[test]
     fn large_writes_are_synced_in_steps() {
-        let backend = Backend::new(tempfile::tempfile().unwrap()).unwrap();
+        let backend = Backend::new(tempfile::tempfile().unwrap(), Arc::default()).unwrap();
         let unsynced_megabytes = [0, 1, 2, 3, 4].map(|index| {
             backend.write(index << 20, &vec![0; 1 << 20]).unwrap();
             backend.unsynced_bytes.load(Ordering::Relaxed) >> 20
@@ -124,7 +135,7 @@ mod tests {
     #[test]
     fn the_database_is_locked_while_it_is_open() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let backend = || Backend::new(file.reopen().unwrap()).unwrap();
+        let backend = || Backend::new(file.reopen().unwrap(), Arc::default()).unwrap();
         let open = || Database::builder().create_with_backend(backend());
         let first = open().unwrap();
         assert!(matches!(open(), Err(DatabaseError::DatabaseAlreadyOpen)));

@@ -49,7 +49,7 @@ impl<'a> Indexing<'a> {
         let History { store, journal, genesis, .. } = self.history;
         let (mut facts, mut cache) = (store.facts()?, RowCache::default());
         let mut replay = Replay::new(journal, genesis, self.history.beginning(facts)?);
-        let (mut durable_at, mut is_durable) = (Instant::now(), true);
+        let mut durable_at = Instant::now();
         while !self.is_stopped() {
             store.check_reads()?;
             let before = facts;
@@ -68,11 +68,8 @@ impl<'a> Indexing<'a> {
             }
             self.is_rebuilding &= !is_all;
             self.history.set_outage(None);
-            if facts != before {
-                is_durable = durable;
-                if durable {
-                    durable_at = Instant::now() + SYNC_INTERVAL;
-                }
+            if durable && facts != before {
+                durable_at = Instant::now() + SYNC_INTERVAL;
             }
             self.wake_waiters(facts);
             self.wait(match (is_all, self.waiting.is_empty()) {
@@ -81,7 +78,7 @@ impl<'a> Indexing<'a> {
                 (false, _) => Duration::ZERO,
             });
         }
-        if is_durable { Ok(()) } else { store.write(|| true, &mut cache, |_| Ok(())) }
+        Ok(())
     }
 
     /// Waits for `delay` after an error. Returns `false` if the node is stopping.

@@ -73,6 +73,7 @@ pub struct History {
     journal: PathBuf,
     genesis: Genesis,
     is_stopped: AtomicBool,
+    has_ended: AtomicBool,
     waiters: Sender<Waiter>,
     outage: Mutex<Option<Outage>>,
 }
@@ -99,6 +100,7 @@ impl Indexer {
             journal: journal::directory(data_dir),
             genesis,
             is_stopped: AtomicBool::new(false),
+            has_ended: AtomicBool::new(false),
             waiters,
             outage: Mutex::default(),
         });
@@ -123,7 +125,10 @@ impl Drop for Indexer {
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
             tracing::error!("this is a bug: the history thread panicked");
         }
+        // Closing makes all batches durable, and is most of the work of a stop. On a busy machine
+        // the indexing thread would take ten times as long, and it cannot raise its priority again.
         self.history.store.close();
+        self.history.has_ended.store(true, Ordering::Relaxed);
     }
 }
 
@@ -179,6 +184,24 @@ impl History {
         self.outage.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    /// Returns whether a call to the disk is in progress.
+    #[doc(hidden)]
+    pub fn is_using_disk(&self) -> bool {
+        self.store.is_using_disk()
+    }
+
+    /// Returns whether the [`Indexer`] is being dropped, or has been.
+    #[doc(hidden)]
+    pub fn is_stopping(&self) -> bool {
+        self.is_stopped.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the thread has ended and the database is closed.
+    #[doc(hidden)]
+    pub fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Relaxed)
+    }
+
     /// Records an outage or its end, and logs the start of one.
     fn set_outage(&self, outage: Option<Outage>) {
         if let (None, Some(Outage { reason, next, .. })) = (self.outage(), &outage) {
@@ -218,7 +241,6 @@ impl History {
                 self.store.open()
             };
         }
-        self.store.close();
     }
 
     /// Returns the position to resume from: the newest indexed checkpoint, if it still exists.

@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 use std::{fs, io};
 
 use bitcraps_protocol::block::BlockHash;
@@ -95,9 +95,11 @@ pub(super) struct Store {
     /// Whether a read has met damage since the file was opened.
     is_damaged: AtomicBool,
     rebuilds: AtomicU32,
+    /// The number of calls to the disk that are in progress.
+    disk_calls: Arc<AtomicU32>,
     /// Lets a test fill the disk.
     #[cfg(test)]
-    pub(super) is_full: std::sync::Arc<AtomicBool>,
+    pub(super) is_full: Arc<AtomicBool>,
 }
 
 impl Store {
@@ -109,8 +111,9 @@ impl Store {
             database: RwLock::new(None),
             is_damaged: AtomicBool::new(false),
             rebuilds: AtomicU32::new(0),
+            disk_calls: Arc::default(),
             #[cfg(test)]
-            is_full: std::sync::Arc::default(),
+            is_full: Arc::default(),
         }
     }
 
@@ -159,7 +162,7 @@ impl Store {
         // Created here, so that only the owner can read it.
         let file = crate::files::private().read(true).write(true).create(true).open(&self.path)?;
         let bytes = file.metadata()?.len();
-        let backend = Backend::new(file)?;
+        let backend = Backend::new(file, self.disk_calls.clone())?;
         #[cfg(test)]
         let backend = backend.full_while(self.is_full.clone());
         self.open_on(backend, bytes)
@@ -200,7 +203,12 @@ impl Store {
         self.database.read().unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
-    /// Closes the file. Later reads fail with [`HistoryError::Closed`].
+    pub(super) fn is_using_disk(&self) -> bool {
+        self.disk_calls.load(Ordering::Relaxed) > 0
+    }
+
+    /// Makes all batches durable, and closes the file. Later reads fail with
+    /// [`HistoryError::Closed`].
     pub(super) fn close(&self) {
         let database = self.database.write().unwrap_or_else(PoisonError::into_inner).take();
         // Closing commits, which may meet damage. The next start finds it too.

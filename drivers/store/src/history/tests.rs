@@ -715,6 +715,26 @@ fn damage_that_a_query_meets_is_rebuilt_each_time() {
 }
 
 #[test]
+fn database_is_not_closed_at_a_low_priority_and_keeps_its_last_batch() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    let mut indexer = fixture.keep();
+    let history = indexer.history();
+    fixture.adds_up(&history);
+    // Only the first batch is committed durably.
+    fixture.play(1);
+    fixture.adds_up(&history);
+    history.is_stopped.store(true, Ordering::Relaxed);
+    history.request(0);
+    indexer.thread.take().unwrap().join().unwrap();
+    assert_eq!((history.store.is_open(), history.has_ended()), (true, false));
+    drop(indexer);
+    assert_eq!((history.store.is_open(), history.has_ended()), (false, true));
+    let height = indexed_height(fixture.directory.path(), fixture.genesis.network());
+    assert_eq!(height, fixture.node.header().height);
+}
+
+#[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn history_resumes_after_a_full_disk_without_a_rebuild() {
     let mut fixture = HistoryFixture::new();

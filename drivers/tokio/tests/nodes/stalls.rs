@@ -12,6 +12,7 @@ use tempfile::TempDir;
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
 use crate::cluster::{Cluster, block_until};
+use crate::deadline::Deadline;
 use crate::http::blocking_get;
 use crate::process::Process;
 use crate::support::{dealt_validator, has};
@@ -63,7 +64,7 @@ fn await_log(home: &Path, parts: &[&str]) {
 
 /// A sole validator whose syncs are delayed.
 struct SlowDisk {
-    _node: Process,
+    node: Process,
     payment: Process,
     home: PathBuf,
     lag: PathBuf,
@@ -72,6 +73,10 @@ struct SlowDisk {
 
 impl SlowDisk {
     fn start(delay: Duration) -> Self {
+        Self::with_variables(delay, &[])
+    }
+
+    fn with_variables(delay: Duration, others: &[(&str, &str)]) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let library = directory.path().join("slow_disk.so");
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/slow_disk.c");
@@ -80,10 +85,10 @@ impl SlowDisk {
         let home = dealt_validator(directory.path());
         let lag = directory.path().join("lag");
         let variables = [("LD_PRELOAD", library.to_str().unwrap()), ("LAG", lag.to_str().unwrap())];
-        let node = start(&home, &variables);
+        let node = start(&home, &[&variables, others].concat());
         pay(&home);
         fs::write(&lag, delay.as_millis().to_string()).unwrap();
-        Self { _node: node, payment: start_payment(&home), home, lag, _directory: directory }
+        Self { node, payment: start_payment(&home), home, lag, _directory: directory }
     }
 
     fn assert_is_named(&self) {
@@ -94,6 +99,12 @@ impl SlowDisk {
         let doctor = doctor(home);
         assert_line(&doctor, &["FAIL   disk: "]);
         assert!(!doctor.contains("ok     disk") && !doctor.contains("machine's clock"), "{doctor}");
+    }
+
+    /// Waits for the node to exit, and returns its exit code and log.
+    fn exit(&mut self) -> (Option<i32>, String) {
+        let exit = block_until("the node exits", || self.node.child.try_wait().unwrap());
+        (exit.code(), fs::read_to_string(self.home.join("log")).unwrap())
     }
 
     fn assert_recovers(mut self) {
@@ -119,6 +130,39 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
     });
     disk.assert_is_named();
     disk.assert_recovers();
+}
+
+#[test]
+fn stop_on_a_hung_disk_is_aborted_in_time_and_blames_it() {
+    let mut disk = SlowDisk::start(Duration::from_secs(3600));
+    let mut deadline = Deadline::after(Duration::from_secs(10));
+    disk.node.signal(Signal::TERM);
+    let (code, log) = disk.exit();
+    assert!(!deadline.has_passed(), "{log}");
+    assert_line(&log, &["did not stop within", "Check the disk: a write is blocked"]);
+    assert_eq!(code, Some(1));
+}
+
+#[test]
+fn stop_that_is_short_of_cpu_time_ends_cleanly() {
+    let mut disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
+    disk.node.signal(Signal::TERM);
+    await_log(&disk.home, &["still stopping: waiting up to 60 seconds for the "]);
+    fs::remove_file(&disk.lag).unwrap();
+    let (code, log) = disk.exit();
+    assert_eq!(code, Some(0), "{log}");
+    assert!(!log.contains("has blocked the node"), "{log}");
+}
+
+#[test]
+fn ctrl_c_aborts_a_slow_stop_without_blaming_the_disk() {
+    let mut disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
+    disk.node.signal(Signal::TERM);
+    await_log(&disk.home, &["still stopping", "Ctrl-C aborts"]);
+    disk.node.signal(Signal::INT);
+    let (code, log) = disk.exit();
+    assert_line(&log, &["did not stop within", "Check the CPU load: the ", " has not ended"]);
+    assert_eq!(code, Some(1));
 }
 
 #[test]

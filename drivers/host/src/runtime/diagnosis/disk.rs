@@ -35,7 +35,7 @@ impl DiskCalls {
     }
 
     /// Returns the id of the call in progress, if any.
-    pub(super) fn current(&self) -> Option<u64> {
+    pub(crate) fn current(&self) -> Option<u64> {
         Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
     }
 }

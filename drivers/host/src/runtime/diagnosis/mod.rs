@@ -4,6 +4,7 @@
 //! [`Watchdog`] logs stalls from a thread of its own, because a hung disk can block the node's.
 //! Both publish to the [`Diagnosis`], which any thread can read without waiting for either.
 
+mod activity;
 mod block_time;
 mod disk;
 mod recent;
@@ -20,6 +21,8 @@ use std::time::Duration;
 use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView, StallView};
 
 use crate::sys::sync::{Mutex, lock};
+pub use activity::Activity;
+pub(crate) use activity::Writes;
 pub(crate) use block_time::TimeAhead;
 pub(crate) use disk::DiskCalls;
 use recent::Recent;
@@ -33,6 +36,8 @@ pub(crate) struct Diagnosis {
     findings: Mutex<Findings>,
     /// Set while the node's thread is blocked on the disk, and so cannot update `findings`.
     blocked: Mutex<Option<StallView>>,
+    /// The node's thread marks each use of the disk here.
+    pub(crate) disk: DiskCalls,
     recent: Mutex<Recent>,
     is_muted: AtomicBool,
 }

@@ -6,11 +6,13 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 use std::{io, thread};
 
+use super::Diagnosis;
+use super::activity::JOURNAL_THREADS;
 use super::disk::HUNG_AFTER;
 use super::stall::{self, StallLog};
-use super::{Diagnosis, DiskCalls};
 use crate::sys::clock::Clock;
 use crate::sys::sync::lock;
+use crate::sys::threads::Runnable;
 
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -21,11 +23,7 @@ pub(crate) struct Watchdog {
 
 impl Watchdog {
     /// Starts the thread. `node` is the node's name in the log.
-    pub(crate) fn start(
-        node: String,
-        diagnosis: Arc<Diagnosis>,
-        calls: DiskCalls,
-    ) -> io::Result<Self> {
+    pub(crate) fn start(node: String, diagnosis: Arc<Diagnosis>) -> io::Result<Self> {
         let (stop, stopped) = mpsc::channel();
         let watch = move || {
             let clock = Clock::start();
@@ -33,10 +31,14 @@ impl Watchdog {
             let mut call = None;
             let mut waited = Duration::ZERO;
             while stopped.recv_timeout(SAMPLE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                let previous = std::mem::replace(&mut call, calls.current());
+                let previous = std::mem::replace(&mut call, diagnosis.disk.current());
                 // Counts samples, because the clock also advances while the process is suspended.
-                let is_same = call.is_some() && call == previous;
-                waited = if is_same { waited + SAMPLE_INTERVAL } else { Duration::ZERO };
+                if call.is_none() || call != previous {
+                    waited = Duration::ZERO;
+                } else if !Runnable::now().is_some_and(|threads| threads.has_any(&JOURNAL_THREADS))
+                {
+                    waited += SAMPLE_INTERVAL;
+                }
                 *lock(&diagnosis.blocked) = (waited >= HUNG_AFTER).then(|| stall::blocked(waited));
                 if !diagnosis.is_muted() {
                     log.sample(clock.now(), diagnosis.findings().stall.as_ref());

@@ -131,11 +131,11 @@ impl Loop {
         let shared = inbox.shared();
         let on_synced = move |position| shared.complete(Event::Persisted { position });
         let journal = journal.map(|journal| Background::new(journal, on_synced)).transpose()?;
-        let disk = DiskCalls::default();
+        let disk = status.diagnosis.disk.clone();
         let name = status.read().peer.short();
         Ok(Self {
             recorder: Recorder::new(status.diagnosis.clone(), metrics.clone()),
-            _watchdog: Watchdog::start(name, status.diagnosis.clone(), disk.clone())?,
+            _watchdog: Watchdog::start(name, status.diagnosis.clone())?,
             disk,
             machine,
             faults,
@@ -183,8 +183,9 @@ impl Loop {
         });
         let status = self.diagnose(self.clock.now());
         self.status.publish_now(status, self.machine.standing());
-        self.header_file.write(&self.shared.writes);
         self.remember_validators();
+        let _call = self.disk.begin();
+        self.header_file.write(&self.shared.writes);
         self.faults.write(&self.machine, &self.shared.writes);
         self.shared.writes.retry(&self.shared.services);
         if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())

@@ -16,11 +16,10 @@ use tokio::time::{sleep, timeout};
 
 use super::play::POLL_INTERVAL;
 use crate::cli::exit::Stopped;
+use crate::cli::operate::stop_wait::SUPERVISOR_TIMEOUT;
 use crate::cli::sys;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// The time between SIGTERM and SIGKILL.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name of a child process's log file in its data directory.
 pub(super) const LOG_NAME: &str = "log";
 
@@ -203,7 +202,7 @@ async fn process(
 
 async fn stop_process(mut child: Child) -> anyhow::Result<()> {
     sys::request_stop(&mut child)?;
-    let Ok(status) = timeout(STOP_TIMEOUT, child.wait()).await else {
+    let Ok(status) = timeout(SUPERVISOR_TIMEOUT, child.wait()).await else {
         child.kill().await?;
         bail!("the process did not stop in time and was killed");
     };

@@ -14,4 +14,5 @@ pub(super) mod metrics;
 pub(super) mod node;
 pub(super) mod reset;
 pub(super) mod status;
+pub(super) mod stop_wait;
 pub(super) mod store;

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 
 use super::arrival::Arrival;
 use super::reset::reset;
-use super::{admission, backup_wait, key};
+use super::{admission, backup_wait, key, stop_wait};
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::host::advice;
@@ -35,13 +35,6 @@ use crate::cli::sys::{Signals, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The time limit for the queries behind the warnings of a stopping node.
-const WARNING_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The shutdown timeout. With the warnings, and one second for blocking tasks, it stays within
-/// Docker's ten.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Serialize)]
 struct Ready {
@@ -270,8 +263,7 @@ pub(crate) async fn serve_with(
     supervisor::notify_stopping();
     if played.is_ok() {
         let warnings = async { tokio::join!(warn(&running), validators::warn_if_needed(&running)) };
-        // A node that does not respond must still stop.
-        let _ = timeout(WARNING_TIMEOUT, warnings).await;
+        stop_wait::warn(running.handle(), warnings).await;
     }
     let printed = output.words("stopping");
     let backups = running.take_backups();
@@ -306,13 +298,7 @@ pub(crate) fn warn_if_abstaining(running: &Running) {
 /// Stops the node before a supervisor would kill it.
 async fn stop(running: Running) -> anyhow::Result<()> {
     let handle = running.handle().clone();
-    let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
-        let seconds = SHUTDOWN_TIMEOUT.as_secs();
-        anyhow::bail!(
-            "the node did not stop within {seconds} seconds and was aborted; all confirmed data is \
-             stored. Check the disk: the node is probably blocked on a write"
-        );
-    };
+    let exit = stop_wait::stop(running).await?;
     Ok(check_exit(exit, &handle)?)
 }
 

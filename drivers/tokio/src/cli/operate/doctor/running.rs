@@ -19,7 +19,10 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     let mut checks = match client.health("ready").await {
         Ok(health) => health.checks,
         Err(error) => {
-            let next = "restart it, and check the disk: it may be blocked on a write";
+            let next = match &condition.stall {
+                Some(stall) if stall.is_disk() => "restart it, and check the disk",
+                Some(_) | None => "check the machine's CPU load and memory, and restart the node",
+            };
             vec![CheckView::failed("node", error.to_string(), None, next)]
         }
     };
