@@ -57,20 +57,19 @@ export async function launch(namespace, flags = []) {
 }
 
 /**
- * Launches a browser while a server starts. If the server fails, closes the browser, which would keep the test running.
+ * Launches a browser while a server starts. If either fails, closes the other, which would keep the test running.
  *
- * @template T
+ * @template {{close: () => unknown} | {stop: () => unknown} | void} T
  * @param {Promise<T>} starting
  * @param {string} [namespace]
  */
 export async function launchWith(starting, namespace) {
   const launching = launch(namespace);
-  try {
-    return await Promise.all([launching, starting]);
-  } catch (error) {
-    await (await launching).close();
-    throw error;
-  }
+  const [browser, server] = await Promise.allSettled([launching, starting]);
+  if (browser.status === 'fulfilled' && server.status === 'rejected') await browser.value.close();
+  if (browser.status === 'rejected' && server.status === 'fulfilled' && server.value)
+    await ('close' in server.value ? server.value.close() : server.value.stop());
+  return Promise.all([launching, starting]);
 }
 
 /** The ids of the processes in which a browser runs its pages and their workers. @param {import('playwright-core').Browser} browser */

@@ -78,7 +78,8 @@ export async function start([program = PROGRAM, ...words], ready) {
     child.once('error', () =>
       reject(new Error(`no ${program}: run "cargo build --workspace --bins --examples", or name bitcraps in BITCRAPS`)),
     );
-    child.once('exit', () => {
+    // Unlike `exit`, this follows the last output, which has the reason.
+    child.once('close', () => {
       clearTimeout(late);
       reject(new Error(`"${words.join(' ')}" has stopped: ${said}`));
     });
@@ -113,6 +114,37 @@ export const freePort = () =>
     server.listen(port, '127.0.0.1', () => server.close(() => resolve(port)));
   });
 
+/** The number of times that a server is started while its ports are taken. */
+const START_ATTEMPTS = 5;
+
+/**
+ * Repeats a start that finds a port taken. Another program can take a free port before the server listens on it.
+ *
+ * @template T
+ * @param {() => Promise<T>} begin Chooses new ports each time.
+ */
+async function onFreePorts(begin) {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await begin();
+    } catch (error) {
+      if (attempt === START_ATTEMPTS || !/address already in use/i.test(String(error))) throw error;
+    }
+  }
+}
+
+/**
+ * Closes `server` if `starting` fails, because the test then has no way to.
+ *
+ * @param {{close: () => Promise<void>}} server
+ * @param {Promise<void>} starting
+ */
+const closeOnFailure = (server, starting) =>
+  starting.catch(async (error) => {
+    await server.close();
+    throw error;
+  });
+
 export class Network {
   /** @type {Running | null} */
   #nodes = null;
@@ -133,11 +165,18 @@ export class Network {
    *
    * @param {Place} [place]
    */
-  static async start(place = { address: '127.0.0.1' }) {
-    const network = new Network(await mkdtemp(join(tmpdir(), 'bitcraps-page-')), await freePort(), place);
-    await network.run();
-    if (process.env.BITCRAPS_PAGE === 'source' && !place.namespace) network.front = await fromSource(network.port);
-    return network;
+  static start(place = { address: '127.0.0.1' }) {
+    // The nodes' ports are stored in the folder, so each attempt has a new one.
+    return onFreePorts(async () => {
+      const network = new Network(await mkdtemp(join(tmpdir(), 'bitcraps-page-')), await freePort(), place);
+      await closeOnFailure(network, network.#begin());
+      return network;
+    });
+  }
+
+  async #begin() {
+    await this.run();
+    if (process.env.BITCRAPS_PAGE === 'source' && !this.place.namespace) this.front = await fromSource(this.port);
   }
 
   /** Starts the nodes, or starts them again. Resolves when they play. */
@@ -219,12 +258,17 @@ export class Night {
     const file = join(folder, 'rules.json');
     await writeFile(file, JSON.stringify({ window_ms: 1000, shooter_ms: 3_600_000, ...rules }));
     const night = new Night(folder, ['--rules', file, ...flags], place);
-    await night.run();
+    await closeOnFailure(night, night.run());
     return night;
   }
 
   /** Starts the host, or starts it again. Browsers treat a new port as a new address. @param {boolean} [keepsAddress] */
-  async run(keepsAddress = false) {
+  run(keepsAddress = false) {
+    return keepsAddress ? this.#begin(true) : onFreePorts(() => this.#begin(false));
+  }
+
+  /** @param {boolean} keepsAddress */
+  async #begin(keepsAddress) {
     const port = keepsAddress ? this.#port : await freePort();
     this.#port = port;
     const { address, namespace } = this.place;

@@ -133,7 +133,9 @@ before(async () => {
   });
   await new Promise((resolve) => site.listen(0, '127.0.0.1', () => resolve(null)));
   siteUrl = `http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (site.address()).port}${BASE}`;
-  [browser] = await launchWith(Promise.all(VALIDATORS.map(run)));
+  const starts = VALIDATORS.map(run);
+  // If one fails, the others must have started before they can be stopped.
+  [browser] = await launchWith(Promise.allSettled(starts).then(async () => void (await Promise.all(starts))));
 });
 
 after(async () => {

@@ -52,7 +52,7 @@ test('a real node reports causes', async (t) => {
       const closed = seat.closed.find((/** @type {{bets: string[]}} */ { bets }) => bets.includes('come')).cause;
       const bet = await execute(node, { type: 'bet', table, round: 9, bet: 'pass', amount: 5 }).catch(causeOf);
       let chat = null;
-      while (!chat)
+      for (let sent = 0; !chat && sent < 200; sent += 1)
         chat = await node.say(table, 'hello').then(
           () => null,
           (/** @type {unknown} */ error) => causeOf(error) ?? String(error),

@@ -6,6 +6,7 @@
  * @module
  */
 
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, request as ask } from 'node:http';
 import { connect } from 'node:net';
@@ -98,7 +99,7 @@ export async function fromSource(port, own = 0) {
       socket.destroy();
     });
   });
-  await new Promise((resolve) => server.listen(own, '127.0.0.1', () => resolve(null)));
+  await once(server.listen(own, '127.0.0.1'), 'listening');
   const address = /** @type {import('node:net').AddressInfo} */ (server.address());
   return { port: address.port, close: () => server.close() };
 }
