@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Code, Consistency, OperationRequest, PluginView, StatusView};
+use bitcraps_host::api::{Code, Consistency, EventView, OperationRequest, PluginView, StatusView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use crate::cli::{answer, fails, run};
 use crate::cluster::{Cluster, Member, until};
+use crate::deadline::cpu_share;
 use crate::wait::in_time;
 
 const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/plugins");
@@ -102,6 +103,20 @@ async fn pay(member: &Member, to: &str, times: u32) -> (u64, u64, f64) {
     (after.view - before.view, after.height - before.height, pace)
 }
 
+/// Counts the views without a block for each of four leaders, who take turns, until the node ends.
+async fn count_missed_views(member: &Member, missed: &mut [u64; 4]) {
+    let mut events = member.client.events().await.unwrap();
+    let mut expected = None;
+    while let Some(event) = events.next().await.unwrap() {
+        if let EventView::Finalized { view, .. } = event {
+            for empty in expected.unwrap_or(view)..view {
+                missed[(empty % 4) as usize] += 1;
+            }
+            expected = Some(view + 1);
+        }
+    }
+}
+
 /// Pays until the first node's peak memory stops growing faster than the second's.
 ///
 /// The flood's concurrent replays take up to 25 MB, in steps whose timing depends on the scheduler
@@ -149,10 +164,18 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
     assert_eq!(crash.reason.as_deref(), Some("exit status: 3: out of luck"));
     pay(&cluster.members[0], &to, 40).await;
     // A view without a block is one whose leader was too slow, which other programs can cause too.
-    until("almost every view has a block", async || {
-        let (views, blocks, pace) = pay(&cluster.members[0], &to, 200).await;
+    until("the plugins cost almost no block", async || {
+        let mut missed = [0; 4];
+        let (views, blocks, pace) = tokio::select! {
+            paid = pay(&cluster.members[0], &to, 200) => paid,
+            () = count_missed_views(&cluster.members[1], &mut missed) => panic!("no more events"),
+        };
         println!("beside them: {views} views, {blocks} blocks, {pace:.0} payments a second");
-        (views <= blocks + blocks / 20).then_some(())
+        println!("views without a block, by leader: {missed:?}");
+        // A busy machine delays all leaders, whereas plugins would delay the one that runs them.
+        missed.sort_unstable();
+        let is_even = missed[3] <= missed[2] + blocks / 20;
+        (views <= blocks + blocks / 20 || (is_even && cpu_share() < 0.5)).then_some(())
     })
     .await;
     assert_memory_levels_off(&cluster, &to).await;
