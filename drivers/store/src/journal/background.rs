@@ -1,6 +1,8 @@
 //! Syncs the journal on a background thread, so that the node can relay messages meanwhile.
 
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -16,6 +18,7 @@ pub struct Background {
     stage: Stage,
     batches: Option<Sender<Batch>>,
     synced: Receiver<(Result<(), JournalError>, Duration)>,
+    is_using_disk: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -35,18 +38,29 @@ impl Background {
     pub fn new(journal: Journal, notify: impl Fn(Position) + Send + 'static) -> io::Result<Self> {
         let (batches, requests) = channel::<Batch>();
         let (results, synced) = channel();
+        let is_using_disk = Arc::new(AtomicBool::new(false));
+        let in_sync = is_using_disk.clone();
         let work = move || {
             for batch in requests {
-                let began = Instant::now();
-                let result = batch.sync();
+                in_sync.store(true, Ordering::Relaxed);
+                let outcome = timed(|| batch.sync());
+                in_sync.store(false, Ordering::Relaxed);
                 // Fails only if the node has stopped.
-                let _ = results.send((result, began.elapsed()));
+                let _ = results.send(outcome);
                 notify(batch.newest);
             }
         };
         let thread = thread::Builder::new().name("bitcraps-journal".to_owned()).spawn(work)?;
         let (batches, thread) = (Some(batches), Some(thread));
-        Ok(Self { journal, queued: Vec::new(), stage: Stage::Idle, batches, synced, thread })
+        Ok(Self {
+            journal,
+            queued: Vec::new(),
+            stage: Stage::Idle,
+            batches,
+            synced,
+            is_using_disk,
+            thread,
+        })
     }
 
     /// Appends a record, which is durable after the next batch.
@@ -96,6 +110,12 @@ impl Background {
         }
     }
 
+    /// Returns whether the thread is in a sync at this moment.
+    #[doc(hidden)]
+    pub fn is_using_disk(&self) -> bool {
+        self.is_using_disk.load(Ordering::Relaxed)
+    }
+
     /// Makes everything durable.
     pub fn finish(mut self) -> Result<(), JournalError> {
         self.whole()?.sync().map(drop)
@@ -109,4 +129,22 @@ impl Drop for Background {
             tracing::error!("this is a bug: the journal sync thread panicked");
         }
     }
+}
+
+/// Runs `sync`, and returns its duration without the waits for a core, which are not the disk's.
+fn timed<T>(sync: impl FnOnce() -> T) -> (T, Duration) {
+    let (began, delay_before) = (Instant::now(), scheduling_delay());
+    let result = sync();
+    let delay = scheduling_delay().zip(delay_before);
+    let delay = delay.map_or(Duration::ZERO, |(after, before)| after.saturating_sub(before));
+    (result, began.elapsed().saturating_sub(delay))
+}
+
+/// Returns how long the calling thread has waited for a core since its start. Only Linux tells.
+fn scheduling_delay() -> Option<Duration> {
+    if !cfg!(target_os = "linux") {
+        return None;
+    }
+    let counters = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    counters.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)
 }

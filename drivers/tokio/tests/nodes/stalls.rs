@@ -152,6 +152,7 @@ fn stop_that_is_short_of_cpu_time_ends_cleanly() {
     let (code, log) = disk.exit();
     assert_eq!(code, Some(0), "{log}");
     assert!(!log.contains("has blocked the node"), "{log}");
+    assert!(!log.contains("Check the disk"), "{log}");
 }
 
 #[test]
@@ -163,6 +164,14 @@ fn ctrl_c_aborts_a_slow_stop_without_blaming_the_disk() {
     let (code, log) = disk.exit();
     assert_line(&log, &["did not stop within", "Check the CPU load: the ", " has not ended"]);
     assert_eq!(code, Some(1));
+}
+
+#[test]
+fn sync_that_is_short_of_cpu_time_is_named_as_such() {
+    let disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
+    await_log(&disk.home, &["WARN", "stalled: the node is short of CPU time"]);
+    let status = answer(&disk.home, &["status"]);
+    assert!(!status.contains("disk is slow"), "{status}");
 }
 
 #[test]

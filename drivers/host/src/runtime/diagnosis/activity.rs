@@ -3,10 +3,13 @@
 //! A call to the disk also lasts long if its thread gets no CPU time, so the disk counts only while
 //! that thread sleeps. Threads are known by their names, which the nodes of one process share.
 
+use bitcraps_store::journal::Background;
+
 use crate::sys::threads::Runnable;
 
 /// The threads that make the calls which [`DiskCalls`](super::DiskCalls) marks.
-pub(super) const JOURNAL_THREADS: [&str; 2] = ["bitcraps-node", "bitcraps-journal"];
+pub(super) const JOURNAL_THREADS: [&str; 2] = ["bitcraps-node", SYNC_THREAD];
+const SYNC_THREAD: &str = "bitcraps-journal";
 /// The threads that write the history. The node's thread closes it.
 const HISTORY_THREADS: [&str; 2] = ["bitcraps-node", "bitcraps-history"];
 
@@ -42,6 +45,12 @@ impl Activity {
             Self::Busy
         }
     }
+}
+
+/// Returns whether the journal's thread sleeps in a sync.
+pub(crate) fn is_sync_blocked(journal: &Background) -> bool {
+    journal.is_using_disk()
+        && !Runnable::now().is_some_and(|threads| threads.has_any(&[SYNC_THREAD]))
 }
 
 #[cfg(test)]

@@ -22,12 +22,12 @@ use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView, StallView};
 
 use crate::sys::sync::{Mutex, lock};
 pub use activity::Activity;
-pub(crate) use activity::Writes;
+pub(crate) use activity::{Writes, is_sync_blocked};
 pub(crate) use block_time::TimeAhead;
 pub(crate) use disk::DiskCalls;
 use recent::Recent;
 pub(crate) use recorder::Recorder;
-pub(crate) use stall::STALL_CAUSES;
+pub(crate) use stall::{SHORT_OF_CPU, STALL_CAUSES};
 pub(crate) use watchdog::Watchdog;
 
 /// The current findings and the recent diagnostics of one node.

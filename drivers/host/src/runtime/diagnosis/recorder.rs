@@ -50,7 +50,14 @@ impl Recorder {
     }
 
     /// Drains the diagnostics of `node`, whose status is `status`, and publishes what it waits for.
-    pub(crate) fn update(&mut self, now: Time, unix_ms: u64, node: &mut Node, status: &Status) {
+    pub(crate) fn update(
+        &mut self,
+        now: Time,
+        unix_ms: u64,
+        node: &mut Node,
+        status: &Status,
+        is_sync_blocked: impl FnOnce() -> bool,
+    ) {
         while let Some(diagnostic) = node.poll_diagnostic() {
             let mut view = DiagnosticView::of(&diagnostic, unix_ms);
             view.fault = is_fault(&diagnostic, status);
@@ -60,7 +67,7 @@ impl Recorder {
         }
         self.blocks.update(now, unix_ms, status);
         let findings = Findings {
-            stall: stall::select(now, node.stall(now), &self.syncs),
+            stall: stall::select(now, node.stall(now), &self.syncs, is_sync_blocked),
             is_blocked: false,
             dice_wait: node.dice_wait(now).as_ref().map(DiceWaitView::of),
             skipped_leaders: node.skipped_leaders().iter().map(SkippedLeaderView::of).collect(),

@@ -14,14 +14,31 @@ use super::throttle::Throttle;
 pub(crate) const STALL_CAUSES: [StallCause; 4] =
     [StallCause::Disk, StallCause::AbsentValidators, StallCause::InvalidBlock, StallCause::Other];
 
+/// The description of an overdue sync that the disk does not block.
+pub(crate) const SHORT_OF_CPU: &str =
+    "the node is short of CPU time: a sync of the journal waits for a thread";
+
 /// The shortest wait without a known cause that is reported. A busy machine causes shorter ones.
 const UNEXPLAINED_WAIT: Duration = Duration::from_secs(10);
 /// The number of stalls with one cause that are logged before the rate limit applies.
 const BURST: usize = 5;
 
 /// Returns the stall to report, given the core's. A hung disk explains any other.
-pub(super) fn select(now: Time, core: Option<Stall>, syncs: &SyncTimes) -> Option<StallView> {
-    let blames_disk = core.as_ref().is_some_and(|stall| stall.cause == StallCause::Disk);
+/// `is_sync_blocked` is called only if a sync is overdue.
+pub(super) fn select(
+    now: Time,
+    core: Option<Stall>,
+    syncs: &SyncTimes,
+    is_sync_blocked: impl FnOnce() -> bool,
+) -> Option<StallView> {
+    let on_disk = core.as_ref().filter(|stall| stall.cause == StallCause::Disk);
+    if let Some(waited) = on_disk.map(|stall| stall.waited).or(syncs.hung(now))
+        && syncs.slow().is_none()
+        && !is_sync_blocked()
+    {
+        return (waited >= UNEXPLAINED_WAIT).then(|| short_of_cpu(waited));
+    }
+    let blames_disk = on_disk.is_some();
     if let Some(waited) = syncs.hung(now).filter(|_| !blames_disk) {
         let description = "the disk is slow or hung: a sync of the journal has not returned";
         return Some(describe(StallCause::Disk, waited, description.into()));
@@ -35,6 +52,13 @@ pub(super) fn select(now: Time, core: Option<Stall>, syncs: &SyncTimes) -> Optio
     let mut view = describe(stall.cause, stall.waited, stall.to_string());
     view.validators = stall.validators.iter().map(|index| index.0).collect();
     Some(view)
+}
+
+/// Returns the stall of a node whose sync is overdue although the disk does not block it.
+fn short_of_cpu(waited: Duration) -> StallView {
+    let mut view = describe(StallCause::Other, waited, SHORT_OF_CPU.into());
+    view.next = "check the machine's CPU load, and the node's CPU limit".into();
+    view
 }
 
 /// Returns the stall of a node whose thread is blocked on the disk.

@@ -5,14 +5,16 @@ use std::sync::Arc;
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::Event;
+use bitcraps_protocol::event::{Event, Position};
 use bitcraps_protocol::simulation::{Agreement, Outgoing, Packet};
 use bitcraps_protocol::testing::{MINUTE, Network, SECOND, keypair};
+use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 use tempfile::NamedTempFile;
 use tracing::Dispatch;
 use tracing::subscriber::{DefaultGuard, NoSubscriber};
 
+use super::disk::SyncTimes;
 use super::stall::StallLog;
 use super::watchdog::SAMPLE_INTERVAL;
 use super::*;
@@ -80,7 +82,13 @@ impl Observed {
 
     fn record(&mut self) {
         let status = self.net.node(0).status();
-        self.recorder.update(self.net.now, self.net.unix_ms(), self.net.node_mut(0), &status);
+        self.recorder.update(
+            self.net.now,
+            self.net.unix_ms(),
+            self.net.node_mut(0),
+            &status,
+            || true,
+        );
     }
 
     /// Sends a forger's messages, with each of its blocks changed and signed again.
@@ -262,5 +270,19 @@ fn clock_that_is_behind_is_told_from_clocks_that_were_ahead() {
             assert_eq!(observed.diagnosis.findings().time_ahead.unwrap().view().cause, cause);
         }
         assert_eq!([cause, ""].map(|text| observed.lines(text).len()), [1, 1]);
+    }
+}
+
+#[test]
+fn overdue_sync_blames_the_disk_only_if_it_is_blocked() {
+    let mut syncs = SyncTimes::default();
+    syncs.appended(Time::ZERO, Position(0));
+    let disk = "the disk is slow or hung: a sync of the journal has not returned";
+    let cpu = "the node is short of CPU time: a sync of the journal waits for a thread";
+    for (seconds, is_blocked, expected) in
+        [(1, true, None), (2, true, Some(disk)), (9, false, None), (10, false, Some(cpu))]
+    {
+        let stall = stall::select(Time::ZERO + seconds * SECOND, None, &syncs, || is_blocked);
+        assert_eq!(stall.map(|stall| stall.description).as_deref(), expected);
     }
 }

@@ -7,6 +7,7 @@
 mod actions;
 mod inputs;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::io;
@@ -22,7 +23,7 @@ use bitcraps_store::journal::{self, Background, Journal};
 use bitcraps_store::lock::Lock;
 
 use crate::runtime::contacts;
-use crate::runtime::diagnosis::{DiskCalls, Recorder, Watchdog};
+use crate::runtime::diagnosis::{DiskCalls, Recorder, SHORT_OF_CPU, Watchdog, is_sync_blocked};
 use crate::runtime::displacement::Displacement;
 use crate::runtime::faults::Faults;
 use crate::runtime::host::Exit;
@@ -415,9 +416,16 @@ impl Loop {
 
     /// Updates the diagnosis, and returns the status of the same moment.
     fn diagnose(&mut self, now: Time) -> Status {
-        let status = self.machine.status();
+        let mut status = self.machine.status();
         if let Some(node) = self.machine.full() {
-            self.recorder.update(now, clock::unix_ms(), node, &status);
+            let verdict = OnceCell::new();
+            let is_blocked =
+                || *verdict.get_or_init(|| self.journal.as_ref().is_some_and(is_sync_blocked));
+            self.recorder.update(now, clock::unix_ms(), node, &status, is_blocked);
+            // The core takes every overdue sync for the disk's fault.
+            if verdict.get() == Some(&false) {
+                status.waiting_for = SHORT_OF_CPU.into();
+            }
         }
         status
     }
