@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 import { fromSource } from './source.js';
 
 const target = process.env.CARGO_TARGET_DIR ?? fileURLToPath(new URL('../../../target', import.meta.url));
-export const PROGRAM = process.env.BITCRAPS ?? join(target, 'debug', 'bitcraps');
+export const PROGRAM = process.env.BITCRAPS ?? join(target, 'full', 'bitcraps');
 
 /**
  * Runs a command for a data directory, and returns what it prints.
@@ -76,7 +76,7 @@ export async function start([program = PROGRAM, ...words], ready) {
       resolve(line);
     });
     child.once('error', () =>
-      reject(new Error(`no ${program}: run "cargo build --workspace --bins --examples", or name bitcraps in BITCRAPS`)),
+      reject(new Error(`no ${program}: run "cargo test-all --no-run", or name bitcraps in BITCRAPS`)),
     );
     // Unlike `exit`, this follows the last output, which has the reason.
     child.once('close', () => {
@@ -103,7 +103,7 @@ export const node = (folder, ...words) => [PROGRAM, '--data-dir', folder, ...wor
 
 /** A program that tests need beside `bitcraps`. @param {string} name */
 export const example = (name) =>
-  [join(dirname(PROGRAM), 'examples', name), join(target, 'debug', 'examples', name)].find(existsSync) ?? name;
+  [join(dirname(PROGRAM), 'examples', name), join(target, 'full', 'examples', name)].find(existsSync) ?? name;
 
 /** A port that nobody uses. @returns {Promise<number>} */
 export const freePort = () =>

@@ -133,6 +133,7 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn stop_on_a_hung_disk_is_aborted_in_time_and_blames_it() {
     let mut disk = SlowDisk::start(Duration::from_secs(3600));
     let mut deadline = Deadline::after(Duration::from_secs(10));
@@ -144,6 +145,7 @@ fn stop_on_a_hung_disk_is_aborted_in_time_and_blames_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn stop_that_is_short_of_cpu_time_ends_cleanly() {
     let mut disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
     disk.node.signal(Signal::TERM);
@@ -156,6 +158,7 @@ fn stop_that_is_short_of_cpu_time_ends_cleanly() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn ctrl_c_aborts_a_slow_stop_without_blaming_the_disk() {
     let mut disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
     disk.node.signal(Signal::TERM);
@@ -167,6 +170,7 @@ fn ctrl_c_aborts_a_slow_stop_without_blaming_the_disk() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn sync_that_is_short_of_cpu_time_is_named_as_such() {
     let disk = SlowDisk::with_variables(Duration::ZERO, &[("BUSY", "1")]);
     await_log(&disk.home, &["WARN", "stalled: the node is short of CPU time"]);
