@@ -9,11 +9,11 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::process::Command;
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
 
 use crate::cli::BITCRAPS;
-use crate::cluster::{Cluster, Member, TIMEOUT, until};
+use crate::cluster::{Cluster, Member, until};
 use crate::process::send_sigterm;
+use crate::wait::in_time;
 
 /// The light program, of the same profile as the usual one. A whole `cargo test` has built it;
 /// where it is missing or older than its sources, it is built here.
@@ -175,7 +175,7 @@ fn socket(member: &Member) -> PathBuf {
 async fn terminate(cluster: &mut Cluster) -> ExitStatus {
     let process = cluster.members[0].process.as_mut().unwrap();
     send_sigterm(process.id().unwrap());
-    timeout(TIMEOUT, process.wait()).await.unwrap().unwrap()
+    in_time(process.wait()).await.unwrap().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -206,10 +206,10 @@ async fn stalled_api_clients_time_out_without_blocking_others() {
             stream.write_all(begun).await.unwrap();
             stalled.push(stream);
         }
-        timeout(TIMEOUT, member.client.status()).await.unwrap().unwrap();
+        in_time(member.client.status()).await.unwrap().unwrap();
         for mut stream in stalled {
             let end = async { while stream.read(&mut [0; 512]).await.is_ok_and(|n| n > 0) {} };
-            timeout(TIMEOUT, end).await.expect("the node ends the connection");
+            in_time(end).await.expect("the node ends the connection");
         }
         cluster.level().await;
         assert_eq!(terminate(&mut cluster).await.code(), Some(0));
@@ -228,7 +228,7 @@ async fn smol_shutdown_ends_streams_and_stalled_requests() {
     stalled.write_all(begun).await.unwrap();
     assert_eq!(terminate(&mut cluster).await.code(), Some(0));
     let rest = async { while events.next().await.unwrap().is_some() {} };
-    timeout(TIMEOUT, rest).await.unwrap();
+    in_time(rest).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
