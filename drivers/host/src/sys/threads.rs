@@ -1,6 +1,7 @@
 //! The scheduler's view of this process's threads. Only Linux provides it.
 
 use std::fs;
+use std::time::Duration;
 
 /// The length to which Linux cuts a thread's name.
 const NAME_BYTES: usize = 15;
@@ -37,4 +38,11 @@ impl Runnable {
         let mut names = names.iter().map(|name| name.get(..NAME_BYTES).unwrap_or(name));
         names.any(|name| self.0.iter().any(|runnable| runnable == name))
     }
+}
+
+/// Returns how long the calling thread has run or waited for a core, and so has not slept.
+pub(crate) fn awake_time() -> Option<Duration> {
+    let counters = fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    let nanos = counters.split(' ').take(2).map(|counter| counter.parse::<u64>().ok());
+    nanos.sum::<Option<u64>>().map(Duration::from_nanos)
 }

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use rustix::process::Signal;
 use tempfile::TempDir;
@@ -136,10 +136,12 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn stop_on_a_hung_disk_is_aborted_in_time_and_blames_it() {
     let mut disk = SlowDisk::start(Duration::from_secs(3600));
-    let mut deadline = Deadline::after(Duration::from_secs(10));
+    let (began, mut deadline) = (Instant::now(), Deadline::after(Duration::from_secs(10)));
     disk.node.signal(Signal::TERM);
     let (code, log) = disk.exit();
     assert!(!deadline.has_passed(), "{log}");
+    // On any machine, it must not take the 60 seconds of a node that is short of CPU time.
+    assert!(began.elapsed() < Duration::from_secs(55), "{log}");
     assert_line(&log, &["did not stop within", "Check the disk: a write is blocked"]);
     assert_eq!(code, Some(1));
 }
@@ -176,6 +178,18 @@ fn sync_that_is_short_of_cpu_time_is_named_as_such() {
     await_log(&disk.home, &["WARN", "stalled: the node is short of CPU time"]);
     let status = answer(&disk.home, &["status"]);
     assert!(!status.contains("disk is slow"), "{status}");
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn slow_writes_are_not_taken_for_a_shortage_of_cpu_time() {
+    let disk = SlowDisk::with_variables(Duration::from_millis(1500), &[("WRITES", "1")]);
+    await_log(&disk.home, &["WARN", "stalled: "]);
+    // A shortage would be named after ten seconds.
+    std::thread::sleep(Duration::from_secs(12));
+    let log = fs::read_to_string(disk.home.join("log")).unwrap();
+    assert_line(&log, &["WARN", "stalled: ", "cause=\"disk\""]);
+    assert!(!log.contains("CPU"), "{log}");
 }
 
 #[test]

@@ -5,9 +5,10 @@
 
 use bitcraps_store::journal::Background;
 
+use super::DiskCalls;
 use crate::sys::threads::Runnable;
 
-/// The threads that make the calls which [`DiskCalls`](super::DiskCalls) marks.
+/// The threads that make the calls which [`DiskCalls`] marks.
 pub(super) const JOURNAL_THREADS: [&str; 2] = ["bitcraps-node", SYNC_THREAD];
 const SYNC_THREAD: &str = "bitcraps-journal";
 /// The threads that write the history. The node's thread closes it.
@@ -47,10 +48,11 @@ impl Activity {
     }
 }
 
-/// Returns whether the journal's thread sleeps in a sync.
-pub(crate) fn is_sync_blocked(journal: &Background) -> bool {
-    journal.is_using_disk()
-        && !Runnable::now().is_some_and(|threads| threads.has_any(&[SYNC_THREAD]))
+/// Returns whether the disk is to blame for an overdue sync. It is, unless the system shows that
+/// neither the journal's thread sleeps in the sync nor the node's has just slept in a write.
+pub(crate) fn is_sync_blocked(journal: &Background, calls: &DiskCalls) -> bool {
+    let Some(runnable) = Runnable::now() else { return true };
+    calls.was_slow() || (journal.is_using_disk() && !runnable.has_any(&[SYNC_THREAD]))
 }
 
 #[cfg(test)]

@@ -3,10 +3,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::time::Time;
+
+use crate::sys::sync::{Mutex, lock};
+use crate::sys::threads::awake_time;
 
 /// The duration from which one wait for the disk is a stall.
 pub(super) const HUNG_AFTER: Duration = Duration::from_secs(2);
@@ -14,35 +17,70 @@ pub(super) const HUNG_AFTER: Duration = Duration::from_secs(2);
 const SLOW_SYNC: Duration = Duration::from_millis(500);
 /// The number of consecutive syncs that show a disk to be slow, or fast again.
 const STREAK: u32 = 3;
+/// The sleep in one call of the node's thread from which that call is slow.
+const SLOW_CALL: Duration = Duration::from_millis(50);
+/// The age up to which a reading of the scheduler is reused, because most calls are far quicker.
+const READING_AGE: Duration = Duration::from_millis(10);
 
-/// Counts the starts and ends of the node's thread's disk calls, so the count is odd during one.
+/// The disk calls of the node's thread.
 #[derive(Clone, Default)]
-pub(crate) struct DiskCalls(Arc<AtomicU64>);
+pub(crate) struct DiskCalls(Arc<Calls>);
+
+#[derive(Default)]
+struct Calls {
+    /// Counts the starts and ends, so it is odd during a call.
+    count: AtomicU64,
+    /// The time of the latest reading of [`awake_time`], and its value.
+    reading: Mutex<Option<(Instant, Option<Duration>)>>,
+    /// The end of the latest slow call.
+    slow_at: Mutex<Option<Instant>>,
+}
 
 /// A disk call, which ends when this is dropped.
 #[must_use]
-pub(crate) struct DiskCall(DiskCalls);
+pub(crate) struct DiskCall {
+    calls: Arc<Calls>,
+    began: Instant,
+    awake_before: Option<Duration>,
+}
 
 impl DiskCalls {
     /// Marks the start of a call. Calls must not overlap.
     pub(crate) fn begin(&self) -> DiskCall {
-        let before = self.0.fetch_add(1, Ordering::Relaxed);
+        let before = self.0.count.fetch_add(1, Ordering::Relaxed);
         // The programs that the tests run have this feature, and no debug assertions.
         if cfg!(any(test, feature = "fuzzing")) {
             assert_eq!(before % 2, 0, "disk calls do not overlap");
         }
-        DiskCall(self.clone())
+        let began = Instant::now();
+        let mut reading = lock(&self.0.reading);
+        reading.take_if(|(read_at, _)| began - *read_at > READING_AGE);
+        let (_, awake_before) = *reading.get_or_insert_with(|| (began, awake_time()));
+        DiskCall { calls: self.0.clone(), began, awake_before }
     }
 
     /// Returns the id of the call in progress, if any.
     pub(crate) fn current(&self) -> Option<u64> {
-        Some(self.0.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
+        Some(self.0.count.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
+    }
+
+    /// Returns whether a slow call has ended recently enough to explain an overdue sync.
+    pub(super) fn was_slow(&self) -> bool {
+        lock(&self.0.slow_at).is_some_and(|ended| ended.elapsed() < HUNG_AFTER)
     }
 }
 
 impl Drop for DiskCall {
     fn drop(&mut self) {
-        self.0.0.fetch_add(1, Ordering::Relaxed);
+        let took = self.began.elapsed();
+        if took >= SLOW_CALL {
+            let awake = awake_time().zip(self.awake_before);
+            let awake = awake.map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
+            if took.saturating_sub(awake) >= SLOW_CALL {
+                *lock(&self.calls.slow_at) = Some(Instant::now());
+            }
+        }
+        self.calls.count.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -87,6 +125,26 @@ impl SyncTimes {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn call_is_slow_if_it_sleeps_and_not_if_it_computes() {
+        // A virtual machine's host can take the core away unseen, so one quick call is enough.
+        let is_quick = |_| {
+            let calls = DiskCalls::default();
+            let call = calls.begin();
+            while call.began.elapsed() < 2 * SLOW_CALL {}
+            drop(call);
+            !calls.was_slow()
+        };
+        assert!((0..5).any(is_quick));
+
+        let calls = DiskCalls::default();
+        let call = calls.begin();
+        std::thread::sleep(4 * SLOW_CALL);
+        drop(call);
+        assert!(lock(&calls.0.slow_at).is_some());
+    }
 
     #[test]
     fn sync_is_hung_after_two_seconds_without_progress() {

@@ -419,8 +419,10 @@ impl Loop {
         let mut status = self.machine.status();
         if let Some(node) = self.machine.full() {
             let verdict = OnceCell::new();
-            let is_blocked =
-                || *verdict.get_or_init(|| self.journal.as_ref().is_some_and(is_sync_blocked));
+            let judge = || {
+                self.journal.as_ref().is_some_and(|journal| is_sync_blocked(journal, &self.disk))
+            };
+            let is_blocked = || *verdict.get_or_init(judge);
             self.recorder.update(now, clock::unix_ms(), node, &status, is_blocked);
             // The core takes every overdue sync for the disk's fault.
             if verdict.get() == Some(&false) {
