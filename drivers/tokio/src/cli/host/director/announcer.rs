@@ -99,6 +99,7 @@ impl Announcer {
         audience: &Audience,
     ) -> bool {
         self.informed.retain(|player| audience.contains(player));
+        self.is_displaced &= notice != self.assumed;
         let elapsed = self.sent_at.elapsed();
         let is_repeat_due = self.is_displaced
             || self.informed != *audience && elapsed >= self.repeat_interval

@@ -428,7 +428,10 @@ impl<'a> Driver<'a> {
             Action::Close => {
                 let scores = Term::Tournament(self.director.tournament().cloned()).notice();
                 let waited = self.close_due_at.get_or_insert_with(Instant::now).elapsed();
-                if !self.scores_announcer.has_posted(&scores) && waited < FINAL_NOTICE_TIMEOUT {
+                let [_, _, contenders, ..] = &self.term_announcers;
+                let is_told =
+                    self.scores_announcer.has_posted(&scores) && !contenders.is_displaced();
+                if !is_told && waited < FINAL_NOTICE_TIMEOUT {
                     return;
                 }
                 sleep(DELIVERY_TIME).await;
