@@ -59,7 +59,8 @@ async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
     let link = host.link().await;
     let [mut first, mut second, anna] = ["first", "second", "anna"]
         .map(|name| Terminal::join(directory, name, &link, &["--light"]));
-    for guest in [&first, &second, &anna] {
+    // Anna sits down first, and so gets the dice.
+    for guest in [&anna, &first, &second] {
         guest.prints("your name is").await;
         guest.runs(&["sit", "1"]).await;
     }
