@@ -291,6 +291,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_configuration_that_would_exhaust_the_memory_is_refused() {
         let config = format!(r#"{{"timeline": [{}0]}}"#, "{},".repeat(1 << 20));
         for text in [format!(r#"{{"config": {config}}}"#), config] {

@@ -244,6 +244,7 @@ mod tests {
     use crate::config::RunConfig;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn large_swarm_missing_a_coverage_goal_is_vacuous() {
         let config =
             RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };

@@ -296,12 +296,14 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_threefold_slowdown_is_caught() {
         assert_eq!(probe(1), Ok(()));
         assert_eq!(probe(3), Err(Check::Liveness));
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_spectator_that_receives_no_chat_is_caught() {
         for is_cut_off in [false, true] {
             let mut world = World::create(
@@ -324,6 +326,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn gossip_that_does_not_arrive_is_caught() {
         let mut world = World::create(RunConfig::default(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));

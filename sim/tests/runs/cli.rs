@@ -13,6 +13,7 @@ use crate::shell::{Ran, Shell, wait_until};
 const SHORT: &str = "--until 200ms --blocks 1";
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn budgeted_swarm_starts_immediately_for_any_seed_range() {
     let shell = Shell::new();
     let seeds = format!("--seeds 1..{} --shard 1/1000000000000", u64::MAX);
@@ -188,6 +189,7 @@ fn a_run_that_fails_before_its_first_block_names_its_rules() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_forged_greeting_may_cost_the_view_of_the_first_change() {
     Shell::new().expect(0, "run --strategy mutate --until 1s --blocks 1 --stand-in --clear");
 }

@@ -28,6 +28,7 @@ fn short(flaws: &[&str]) -> Config {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_configuration_survives_the_round_trip() {
     for seed in 0..300 {
         let mut new = RunConfig::drawn(seed);

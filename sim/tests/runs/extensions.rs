@@ -166,6 +166,7 @@ fn a_packet_check_can_fail_a_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_chances_of_a_strategy_are_decisions() {
     let runner = Runner::new().extensions(|| Extensions::default().strategy(HalfDeaf));
     let outcome = runner.run(&hostile());
@@ -203,6 +204,7 @@ fn timers_expire_in_order_and_on_time() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_command_line_replays_only_what_needs_no_extensions() {
     let shell = Shell::new();
     let save = |config: &RunConfig, extensions| RecordedRun::of(&simulate(config, &extensions));

@@ -28,6 +28,7 @@ fn slow_links_and_hostile_founders_need_no_operator() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_pause_without_a_known_fault_fails_within_ten_seconds() {
     for start_us in [0, 1_000_000] {
         let mut config = RunConfig::default();
@@ -49,6 +50,7 @@ fn slow_links_are_not_reported_as_absent_validators() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_upgrade_is_reported_as_an_operators_step() {
     let ran = Shell::new().expect(0, &format!("{RUN} --rules 4 --upgrade 500ms"));
     assert!(ran.stdout.contains("operators' steps: "), "{}", ran.stdout);

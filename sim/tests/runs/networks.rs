@@ -84,6 +84,7 @@ fn regulars_roll_as_often_at_hosted_tables_as_before() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_nodes_work_with_stand_in_signatures() {
     let report = passed(|config| (config.players, config.light, config.stand_in) = (2, 2, true));
     assert_reached(&report, &["light node's command accepted"]);

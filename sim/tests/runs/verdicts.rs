@@ -169,6 +169,7 @@ fn a_partial_merge_fails_for_everything_but_missing_runs() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nothing_tested_is_not_a_pass() {
     let shell = Shell::new();
     shell.expect(14, "swarm --seeds 1..2 --shard 3/4 --json empty").says("use more seeds");

@@ -41,6 +41,7 @@ async fn line_of_three() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn relay_never_sees_direct_message_text() {
     let cluster = line_of_three().await;
     let [one, between, other] = &cluster.members[..] else { panic!("three") };

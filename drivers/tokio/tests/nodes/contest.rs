@@ -129,6 +129,7 @@ async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again()
 
 /// The last night's table could reach its time limit while the lobby forbids bets.
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn new_night_reuses_the_open_table_only_without_a_lobby() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -247,6 +248,7 @@ async fn host_turns_breaks_off_and_on_again() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch() {
     let temporary = tempfile::tempdir().unwrap();
     let web = free_place();

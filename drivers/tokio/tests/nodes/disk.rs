@@ -132,6 +132,7 @@ fn bot_joins_once_it_can_write_its_files() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn corrupt_journal_is_refused_checked_and_repaired() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
@@ -173,6 +174,7 @@ fn corrupt_journal_is_refused_checked_and_repaired() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn sealed_identity_needs_passphrase_and_restores_from_phrase() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());

@@ -130,6 +130,7 @@ async fn resumed_stream_has_no_gaps_or_duplicates() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn events_are_delivered_once_across_node_kills() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_table(10_000).await;

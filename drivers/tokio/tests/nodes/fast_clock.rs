@@ -97,6 +97,7 @@ async fn expires_on_chain(guest: &Terminal, host: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_new_night_begins_after_a_real_week() {
     let Some(laptop) = Laptop::new() else { return };
     let since_ms = unix_ms();

@@ -40,6 +40,7 @@ async fn play(client: &Client) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn yesterdays_session_can_be_looked_up_and_proved_after_a_restart() {
     let directory = tempfile::tempdir().unwrap();
     let (data_dir, address) = crate::support::one_validator(directory.path());

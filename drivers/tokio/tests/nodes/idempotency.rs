@@ -98,11 +98,13 @@ pub(crate) async fn duplicates_pay_once(program: PathBuf) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn concurrent_and_later_duplicates_pay_once() {
     duplicates_pay_once(BITCRAPS.into()).await;
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_payment_whose_outcome_was_not_stored_is_found() {
     for is_light in [false, true] {
         let (mut cluster, to, player) = with_player(BITCRAPS.into(), is_light).await;
@@ -241,6 +243,7 @@ async fn a_lost_payment_is_unknown_until_blocks_rule_it_out() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn payments_that_were_stored_but_never_sent_are_made_once() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), false).await;
     cluster.kill(0).await;
@@ -283,6 +286,7 @@ async fn outcomes_without_a_key_are_found_after_a_restart() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn keys_follow_the_chain_through_a_restore() {
     let mut cluster = Cluster::start(1).await;
     let (client, home) = (cluster.members[0].client.clone(), cluster.members[0].data_dir.clone());
@@ -374,6 +378,7 @@ async fn every_error_of_execute_after_the_submission_has_an_unknown_effect() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn backup_warns_if_it_lacks_room_for_all_keys() {
     let mut cluster = Cluster::start(1).await;
     cluster.stop(0).await;

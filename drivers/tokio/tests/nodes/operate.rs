@@ -181,6 +181,7 @@ fn missing_address_is_a_usage_error_unless_the_node_may_wait_for_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_choice_of_removing_dealers_is_remembered() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());

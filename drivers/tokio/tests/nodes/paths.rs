@@ -73,6 +73,7 @@ fn assert_reported(home: &Path, directory: &Path, cause: &str) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn mistaken_target_is_reported_and_the_node_starts() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
@@ -92,6 +93,7 @@ fn mistaken_target_is_reported_and_the_node_starts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn relative_target_is_a_failure_only_once_it_leads_elsewhere() {
     const REMARK: &str = "depends on the working directory; to be safe, use its full path";
     let directory = tempfile::tempdir().unwrap();
@@ -212,6 +214,7 @@ fn backup_off_forgets_the_target_unless_a_directory_has_that_name() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn renamed_backups_are_listed_with_their_dates_and_restored() {
     let directory = tempfile::tempdir().unwrap();
     let home = used_validator(directory.path());

@@ -103,6 +103,7 @@ async fn members_play_through_a_relay_and_change_the_key() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn the_member_list_is_traced_through_the_journal_and_shown() {
     let mut cluster = Cluster::begun(&[BITCRAPS.into()], |_| vec![], &[], &["--private"]).await;
     let host = cluster.members[0].data_dir.clone();

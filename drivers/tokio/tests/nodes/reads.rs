@@ -73,6 +73,7 @@ pub(crate) async fn demands_are_met(program: PathBuf, flags: &[&str]) -> Cluster
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn light_node_meets_demands_and_declares_skipped_blocks() {
     let cluster = demands_are_met(BITCRAPS.into(), &["--light"]).await;
     let client = cluster.members[1].client.with_consistency(Consistency::FRESH).with_retries(10);

@@ -117,6 +117,7 @@ fn verify_names_the_genesis_option_without_the_network_of_the_receipt() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn verify_says_that_a_lone_validator_must_be_trusted() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("host");

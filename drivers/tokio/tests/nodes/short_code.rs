@@ -152,6 +152,7 @@ async fn page_behind_a_proxy_has_no_code() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn start_at_another_address_says_once_that_the_last_link_is_dead() {
     let directory = tempfile::tempdir().unwrap();
     let web = free_place();

@@ -80,6 +80,7 @@ impl Drop for Terminal {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn keys_lead_from_the_seat_to_a_paid_bet() {
     if !has("tmux", "a session in a terminal") {
         return;

@@ -277,6 +277,7 @@ proptest! {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn replacing_a_link_never_opens_the_old_one() {
     let mut host = Hosting::start("--approve").await;
     let stranger = host.guest("stranger").await;
@@ -295,6 +296,7 @@ async fn replacing_a_link_never_opens_the_old_one() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn a_table_with_other_rules_keeps_the_old_ones_bans() {
     let mut host = Hosting::start("").await;
     host.guest("ben").await.prints("your name is").await;

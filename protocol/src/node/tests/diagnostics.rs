@@ -64,6 +64,7 @@ fn a_silent_leader_times_out_once_and_is_then_skipped() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_slow_validator_is_skipped_and_leads_again_within_a_minute() {
     let mut net = diagnosed(4, 0);
     let usual = net.hosts[3].sync_time;
@@ -195,6 +196,7 @@ fn a_guest_with_a_fast_clock_does_not_blame_the_host() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_distant_leader_is_not_skipped_for_one_failed_view() {
     let mut net = diagnosed(4, 0);
     net.run_for(MINUTE);
@@ -297,6 +299,7 @@ fn unpolled_diagnostics_are_bounded_and_counted() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn diagnostics_change_no_action() {
     let [(plain, none), (diagnosed, some)] = [false, true].map(|is_enabled| {
         let mut net = with_digest();

@@ -90,6 +90,7 @@ fn assert_one_state(net: &Network) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_quorum_upgrades_the_rules_and_play_continues() {
     let mut net = playing(rules::FIRST, 1);
     net.roll(1);

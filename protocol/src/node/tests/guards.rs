@@ -350,6 +350,7 @@ fn a_validator_cannot_cancel_its_removal_by_approving_an_older_change() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_displaced_removal_can_be_restored_after_its_target_proposes_again() {
     for repeats_its_change in [false, true] {
         let mut net = upgraded();

@@ -59,6 +59,7 @@ fn dice_wait_for_a_validator_that_restarts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn dice_roll_after_a_minute_if_a_validator_stays_silent() {
     for is_house_roll in [false, true] {
         let mut net = with_unconfirmed_key();
@@ -73,6 +74,7 @@ fn dice_roll_after_a_minute_if_a_validator_stays_silent() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_minute_counts_from_the_crash_even_across_a_restart() {
     for restarts in [false, true] {
         // The crash is in the network's first second.
@@ -89,6 +91,7 @@ fn the_minute_counts_from_the_crash_even_across_a_restart() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_validator_that_returns_before_the_first_roll_gets_its_minute() {
     let mut net = after_change_without_one(10 * MINUTE);
     assert_eq!(net.node(0).dice_wait(net.now), None);
@@ -99,6 +102,7 @@ fn a_validator_that_returns_before_the_first_roll_gets_its_minute() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_validator_that_returns_after_the_first_roll_cannot_stop_the_dice() {
     let mut net = after_change_without_one(10 * MINUTE);
     net.roll(1);
@@ -116,6 +120,7 @@ fn validators_of_older_releases_roll_once_the_others_have_waited() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_wrong_clock_does_not_end_or_extend_the_wait() {
     for error_ms in [-3_600_000, 3_600_000] {
         let mut net = with_unconfirmed_key();

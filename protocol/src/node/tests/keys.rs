@@ -71,6 +71,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_new_network_generates_its_dice_key_and_rolls() {
     for n in [1, 2, 4, 7] {
         let mut net = Network::generating_key(n, 0..n);

@@ -54,6 +54,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_lone_transaction_costs_one_block_and_two_votes() {
     for rules in rules::FIRST..=rules::NEWEST {
         let mut net = Network::idle(rules);

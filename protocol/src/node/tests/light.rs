@@ -112,6 +112,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_light_node_sits_bets_rolls_and_is_paid() {
     let mut net = Network::with_light(500);
     net.open_table();

@@ -100,6 +100,7 @@ fn unfunded_transfers_do_not_block_other_transactions() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn junk_is_relayed_at_a_limited_rate() {
     let mut net = Network::validators(4)
         .players(1)
@@ -112,6 +113,7 @@ fn junk_is_relayed_at_a_limited_rate() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
     let mut net = Network::validators(4).players(1).start();
     let to = net.address(OUTSIDER);

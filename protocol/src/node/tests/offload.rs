@@ -248,6 +248,7 @@ fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransactio
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn congestion_refuses_no_submission_that_arrived_before_it() {
     let (mut net, signed) = congested_during_checks(false);
     net.as_client(&Packet::Transaction(signed[10].clone()));
@@ -262,6 +263,7 @@ fn congestion_refuses_no_submission_that_arrived_before_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn first_forgery_ends_a_congested_links_backlog() {
     let (mut net, signed) = congested_during_checks(true);
     let link = net.hosts[0].links[&OUTSIDER];

@@ -60,6 +60,7 @@ fn the_shooter_rolls_and_stays_present_after_a_restart_next_week() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn no_view_times_out_in_the_grace_period_after_the_quorum_returns() {
     let mut net = with_bet(4);
     (2..4).for_each(|index| net.crash(index));
@@ -82,6 +83,7 @@ fn an_absent_validator_does_not_postpone_the_house_roll() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_needed_validator_with_a_fast_clock_does_not_postpone_the_house_roll() {
     for lead_ms in [30_000, 120_000] {
         let mut net = with_bet(4);

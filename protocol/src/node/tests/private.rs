@@ -74,6 +74,7 @@ fn members_play_through_a_relay_that_has_no_key() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn halves_that_each_rotated_the_key_agree_again_through_a_relay() {
     // Before and after the grace period of the last key that both halves have.
     for pause in [SECOND, 2 * MINUTE] {
@@ -289,6 +290,7 @@ fn a_node_behind_a_relay_catches_up_over_circuits() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn later_epoch_snapshot_crosses_a_relay() {
     let mut net = Network::private(star);
     net.config.snapshots =

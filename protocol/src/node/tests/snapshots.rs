@@ -141,6 +141,7 @@ fn a_download_finishes_although_newer_snapshots_appear_meanwhile() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_start_from_a_snapshot_leads_to_the_same_state() {
     let mut net = old_network(0, 50);
     let made = snapshots(&net, 2);
@@ -187,6 +188,7 @@ fn a_requested_snapshot_is_not_served_to_peers() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_node_does_not_start_from_an_incomplete_snapshot() {
     let mut net = old_network(0, 50);
     net.crash(0);
@@ -261,6 +263,7 @@ fn a_snapshot_that_a_crash_interrupted_is_fetched_again() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_stalled_download_looks_for_other_sources() {
     let mut net = old_network(1, 60);
     net.start(4);
@@ -276,6 +279,7 @@ fn a_stalled_download_looks_for_other_sources() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_node_does_not_start_from_a_checkpoint_without_its_snapshot() {
     let mut net = old_network(0, 50);
     net.crash(0);

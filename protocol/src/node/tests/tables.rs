@@ -37,6 +37,7 @@ fn manage(net: &mut Network, action: TableAction) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_shooter_verifies_the_closing_roll() {
     let mut net = Network::with_light(500);
     net.open_table();

@@ -68,6 +68,7 @@ fn a_light_node_with_several_peers_causes_no_penalty() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_light_node_over_budget_is_refused_and_stays_linked() {
     let mut net = with_light_node(|it| it.allowance.work = Rate { burst: 990, per_second: 500 });
     for before in [0, 40] {

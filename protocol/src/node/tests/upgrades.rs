@@ -44,6 +44,7 @@ fn new_network_starts_with_the_chosen_rules() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn new_network_falls_back_to_rules_2() {
     for wanted in [[3, 3, 2, 2], [2, 3, 3, 2], [2, 2, 3, 3]] {
         let mut net = begin(wanted);
@@ -75,6 +76,7 @@ fn the_newest_rules_wait_for_an_outdated_validator() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn quorum_upgrades_from_rules_2_in_any_order() {
     for pause in [Duration::from_secs(5), Duration::ZERO] {
         let mut net = Network::validators(4).players(1).rules(rules::FIRST).start();
@@ -93,6 +95,7 @@ fn quorum_upgrades_from_rules_2_in_any_order() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_mixed_network_upgrades_to_rules_4_with_or_without_the_older_greeting() {
     for has_greeted in [true, false] {
         let mut net = Network::validators(4).rules(rules::HOSTED).start();
@@ -112,6 +115,7 @@ fn a_mixed_network_upgrades_to_rules_4_with_or_without_the_older_greeting() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_upgrade_to_rules_5_is_prepared_under_rules_4() {
     let mut net = Network::validators(4).rules(rules::REDRAW).start();
     net.crash(3);

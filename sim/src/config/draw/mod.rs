@@ -305,6 +305,7 @@ mod tests {
     use crate::plan::Roles;
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn one_of_every_ten_seeds_is_the_usual_game() {
         let is_usual = |seed: &u64| {
             RunConfig::drawn_with_aim(*seed).1.is_some_and(|aim| aim.name == "usual game")
@@ -320,6 +321,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn every_feature_is_drawn_and_has_the_nodes_that_it_needs() {
         let drawn: Vec<RunConfig> = (0..600).map(RunConfig::drawn).collect();
         for config in &drawn {

@@ -300,6 +300,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn only_a_timeline_or_comments_may_be_large() {
         let large = |line: &str| line.repeat(1 << 18);
         let error = "it is too large for a scenario: check the file name";

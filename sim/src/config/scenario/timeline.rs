@@ -415,6 +415,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_timeline_is_refused_only_if_its_faults_exhaust_the_memory() {
         let timeline = Timeline::parse(&"at 1s clock jump all by 1s;".repeat(101)).unwrap();
         assert_eq!(timeline.compile(10_000).unwrap().len(), 1_010_000);

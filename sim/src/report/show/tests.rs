@@ -55,6 +55,7 @@ fn recording_does_not_change_the_digest() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_fates_of_frames_add_up_to_the_counters_of_the_network() {
     for datagram in [false, true] {
         let mut config = config();

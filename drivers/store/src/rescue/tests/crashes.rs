@@ -281,12 +281,14 @@ fn play_snapshots_pruning_and_backups_survive_every_power_cut() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn records_of_a_killed_node_are_durable_before_they_are_used() {
     assert_survives(kills());
     assert_survives(unsynced_names());
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn interrupted_restore_can_be_repeated() {
     assert_survives(restore());
     assert_survives(restore_in_place());

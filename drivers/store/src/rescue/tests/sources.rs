@@ -270,6 +270,7 @@ fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8, imports_k
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn every_start_of_a_mistaken_game_leads_to_the_real_one() {
     // With another key or the same, and without or with a guest.
     for (key, payments) in [(2, 0), (1, 0), (2, 1)] {

@@ -68,6 +68,7 @@ fn payment_whose_reply_is_lost_is_proved_after_many_blocks_or_a_restart() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn search_outlasts_a_lost_link_at_any_moment() {
     for millis in (200..=600).step_by(100) {
         let mut net = game();
@@ -169,6 +170,7 @@ fn refusal_needs_a_no_op_unless_a_sole_validator_makes_it() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn refusal_without_a_quorum_is_unconfirmed_until_blocks_decide() {
     for is_relayed in [false, true] {
         let mut net = Network::with_light(500);

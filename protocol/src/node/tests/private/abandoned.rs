@@ -76,6 +76,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_excluded_member_is_not_readmitted() {
     let mut net = Network::before_proposal(|_, _| true);
     let abandoned = net.abandon();
@@ -127,6 +128,7 @@ fn a_later_member_is_not_excluded() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_restarted_light_node_follows_a_former_epochs_key() {
     let mut net = Network::before_proposal(|_, _| true);
     let abandoned = net.abandon();
@@ -150,6 +152,7 @@ fn a_restarted_light_node_follows_a_former_epochs_key() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_misdated_proposal_is_not_endorsed() {
     let mut net = Network::before_proposal(|_, _| true);
     let abandoned = net.abandon();

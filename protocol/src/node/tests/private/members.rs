@@ -59,6 +59,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn exclusion_covers_the_used_ticket_and_second_keys_and_lasts() {
     let mut net = Network::club();
     net.crash(HONEST);
@@ -73,6 +74,7 @@ fn exclusion_covers_the_used_ticket_and_second_keys_and_lasts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_second_key_that_got_on_the_list_leaves_with_its_owner() {
     let mut net = Network::club();
     assert_eq!(net.holders_after(&[], &[]), [CHEAT, SECOND_KEY, GUEST, HONEST]);
@@ -129,6 +131,7 @@ fn a_first_transfer_of_part_of_the_balance_does_not_make_a_member_a_ticket() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_listed_member_stays_after_a_first_transfer_of_its_whole_balance() {
     for has_history in [true, false] {
         let mut net = Network::club();
@@ -213,6 +216,7 @@ impl Network {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_claim_makes_a_member_only_once_it_is_approved_or_named() {
     let mut net = Network::game_night();
     net.fund(0, DECLINED, 1);
@@ -242,6 +246,7 @@ fn claims_need_approval_also_on_a_node_that_started_from_a_snapshot() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_open_link_does_not_evade_a_pending_exclusion() {
     for excluded in [DECLINED, LATE] {
         let mut net = Network::game_night();

@@ -92,6 +92,7 @@ fn a_quorum_that_is_restored_in_turn_plays_with_new_dice() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_restart_between_the_override_and_the_quorum_repeats_no_dice() {
     let mut net = seated(4);
     let backup = back_up(&net);
@@ -111,6 +112,7 @@ fn a_restart_between_the_override_and_the_quorum_repeats_no_dice() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_lost_vote_and_the_jump_are_no_evidence_but_two_ordinary_votes_are() {
     let mut loss = lose_all(4);
     loss.restore(&[0, 1, 2], SECOND);
@@ -145,6 +147,7 @@ fn a_waiting_validator_casts_no_vote_and_names_the_next_step() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn intact_validators_vouch_for_up_to_f_and_jump_with_more() {
     for (restored, jumps) in [(1, false), (2, true)] {
         let Loss { mut net, backups, last } = lose_all(4);
@@ -173,6 +176,7 @@ fn a_jump_among_closing_blocks_is_repeated_in_the_next_epoch() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_certificate_whose_blocks_are_lost_does_not_stop_the_jump() {
     let mut loss = lose_all(4);
     let lost = crate::consensus::Certificate::Notarization(loss.last.notarization.clone());
@@ -210,6 +214,7 @@ fn an_override_lasts_although_the_backup_predates_the_validator() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_late_validator_from_a_lost_epoch_is_advised_to_reset() {
     let (mut net, [before, after]) = around_a_change();
     (0..3).for_each(|index| start_from(&mut net, index, &before, JournalState::Overridden));

@@ -21,6 +21,7 @@ fn take_copy(net: &mut Network) -> Vec<Record> {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_host_plays_on_when_a_peer_returns_with_later_blocks() {
     for lost in [20, 200] {
         let mut net = game();

@@ -51,6 +51,7 @@ fn a_quorum_with_an_intact_older_validator_plays_after_ten_seconds() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn one_response_is_too_few_without_older_rules_an_older_greeting_and_a_quorum() {
     for case in [(2, NEWEST, REDRAW), (2, REDRAW, NEWEST), (1, REDRAW, REDRAW)] {
         let (restored, rules, supported) = case;
@@ -70,6 +71,7 @@ fn a_quorum_that_is_restored_during_the_wait_for_the_fallback_jumps() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_offer_that_disagrees_delays_the_fallback_to_one_minute() {
     for has_other_blocks in [false, true] {
         let (mut net, _) = restore_beside_host(4, 2, REDRAW, REDRAW);
@@ -99,6 +101,7 @@ fn restart_with(net: &mut Network, added: [Vec<Entry>; 4]) {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_split_after_a_restore_heals_by_itself() {
     for jumpers in [1, 2] {
         let mut net = seated(4);

@@ -44,6 +44,7 @@ fn restoring_all_validators_does_not_repeat_the_dice() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn old_copies_of_all_validators_do_not_repeat_the_dice() {
     for validators in [2, 3] {
         let mut net = playing(validators);
@@ -115,6 +116,7 @@ fn player_on_the_lost_branch_halts() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
     for (validators, restarted) in [(2, 1), (3, 2), (4, 4)] {
         let mut net = playing(validators);
@@ -126,6 +128,7 @@ fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn old_overrides_and_false_offers_cause_no_view_jump() {
     let mut net = playing(4);
     for index in [1, 2] {

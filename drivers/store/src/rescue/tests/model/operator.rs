@@ -170,6 +170,7 @@ fn model_finds_a_network_that_hides_the_backups() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn model_finds_an_old_copy_that_rewrites_closed_nights() {
     let weeks = [vec![], vec![Event::Revert(1)]].map(|events| (events, Night::default()));
     assert_found(Flaw::OldNightsStay, weeks.into());
@@ -215,6 +216,7 @@ fn moved_game_returns_to_a_directory_that_has_lost_its_identity() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn advice_ends_if_only_a_mistaken_game_has_a_usable_backup() {
     // In the header, the genesis and the blocks of the only backup.
     let flips = [20, 108, 2000].map(|offset| (offset, DamageKind::Flip));

@@ -403,6 +403,7 @@ fn event() -> impl Strategy<Value = Event> {
 
 proptest! {
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn night_ends_at_the_first_seven_out_from_its_goal_and_players_cannot_stall_it(
         rolls in 1u32..12,
         events in prop::collection::vec(event(), 0..200),
