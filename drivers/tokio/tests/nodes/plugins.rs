@@ -409,6 +409,24 @@ async fn the_player_plays_by_a_file_until_its_bankroll_is_lost() {
 }
 
 #[tokio::test]
+async fn plugin_that_finishes_does_not_hide_one_that_fails() {
+    let mut cluster = Cluster::start(1).await;
+    let plugins = "[[plugin]]\nname = 'broken'\nrun = ['sh', '-c', 'exit 1']\n\
+                   [[plugin]]\nname = 'brief'\nrun = ['sh', '-c', 'echo > up; until [ -e go ]; do sleep 0.05; done']\n";
+    let node = with_plugins(&mut cluster, 0, plugins).await;
+    let brief = folder(&cluster.members[0], "brief");
+    until("one has failed, and the other runs", async || {
+        (plugin(&node, "broken").await.reason.is_some() && brief.join("up").exists()).then_some(())
+    })
+    .await;
+    std::fs::write(brief.join("go"), "").unwrap();
+    until("it finishes", async || (plugin(&node, "brief").await.state == "finished").then_some(()))
+        .await;
+    let life = node.condition().await.unwrap().life.unwrap();
+    assert!(life.reasons.iter().any(|reason| reason.part == "plugins"), "{life:?}");
+}
+
+#[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn stopping_a_node_terminates_even_unresponsive_plugins() {
     let mut cluster = Cluster::start(1).await;

@@ -206,6 +206,22 @@ mod tests {
     }
 
     #[test]
+    fn arrived_and_abandoned_messages_leave_room_for_announcements() {
+        let mut missing = Missing::new();
+        for number in 0..4 * u64::from(FIRST_ANNOUNCED) {
+            let start = number * 1000;
+            missing.announced(at(start), LinkId(1), id(number));
+            let requests = missing.overdue(at(start + 500));
+            assert_eq!(requests, BTreeMap::from([(LinkId(1), vec![id(number)])]));
+            if number % 2 == 0 {
+                missing.arrived(at(start + 600), LinkId(1), id(number));
+            } else {
+                assert_eq!(missing.overdue(at(start + 900)), BTreeMap::new());
+            }
+        }
+    }
+
+    #[test]
     fn a_slow_tree_is_given_more_time() {
         let mut missing = Missing::new();
         for number in 0..100 {

@@ -235,3 +235,57 @@ fn pending_rolls(state: &State) -> BTreeMap<View, DiceKeyId> {
     let rolls = state.meta().awaiting_coins();
     rolls.map(|it| (it.view, DiceKeyId { epoch: it.epoch, version: it.key_version })).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+    use crate::block::Header;
+    use crate::chain::Operation;
+    use crate::craps::{Bet, Chips};
+    use crate::testing::{TestChain, quick_rules};
+    use crate::wire::Text;
+
+    #[test]
+    fn coin_reveals_only_the_rolls_of_its_view() {
+        let mut net = TestChain::new(1, 2);
+        let (tables, round) = ([TableId(1), TableId(2)], Round(1));
+        let mut nonces = [0, 0];
+        let mut execute = |net: &mut TestChain, player: usize, operation| {
+            nonces[player] += 1;
+            net.chain.submit(net.sign(player, nonces[player], operation)).unwrap();
+            // The block records no coin, so rolls keep waiting.
+            let slot = net.tip.next(1000);
+            let (body, commitments) = net.chain.build(&net.tip.hash, slot, vec![], false).unwrap();
+            let header = net.header(net.tip, slot, commitments);
+            net.commit(&Header { body: Header::body_hash(&body), ..header }, &body);
+        };
+        for table in tables {
+            let (name, rules) = (Text::new("t").unwrap(), quick_rules());
+            execute(&mut net, 0, Operation::OpenTable { name, rules, bank: Chips(5_000) });
+            execute(&mut net, 1, Operation::Sit { table });
+            execute(
+                &mut net,
+                1,
+                Operation::Bet { table, round, bet: Bet::Pass, amount: Chips(10) },
+            );
+        }
+        let views = tables.map(|table| {
+            execute(&mut net, 1, Operation::Roll { table, round });
+            net.tip.slot.view
+        });
+
+        let (state, mut beacons) = (net.state(), Beacons::default());
+        beacons.update_rolls(Time::ZERO, state);
+        let epoch = state.meta().epoch;
+        for (table, view) in tables.into_iter().zip(views) {
+            let proof = net.coin(view);
+            let key = state.dice_key(epoch, 0).unwrap();
+            let coin = proof.verify(key, net.genesis.network(), epoch).unwrap();
+            let dice = Dice::from_bytes(coin.dice_bytes(table.0, round.0));
+            let expected = vec![Notice::Rolled { table, round, dice, view }];
+            assert_eq!(beacons.add_coin(state, proof, coin), expected);
+        }
+    }
+}
