@@ -128,7 +128,8 @@ fn held_after(flood: Flood, chain: Chain, length: u64) -> u64 {
 fn a_flood_of_ten_times_the_length_holds_no_more_memory() {
     // Each length fills the buffers that its flood reaches.
     let quick = [
-        (Flood::Overload, Chain::Running, 2_000),
+        // A running chain adds 600 kB over its first few thousand blocks, and then no more.
+        (Flood::Overload, Chain::Running, 40_000),
         (Flood::Strategy("replay-flood"), Chain::Stalled, 1_000),
         (Flood::Strategy("relay-flood"), Chain::Stalled, 1_000),
         (Flood::Strategy("payment-flood"), Chain::Stalled, 800),
