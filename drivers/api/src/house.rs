@@ -405,6 +405,15 @@ mod tests {
     }
 
     #[test]
+    fn amount_that_is_not_a_whole_number_of_chips_is_refused() {
+        for amount in ["12.5", "-5.0"] {
+            let file = format!(r#"{{"limits":{{"place":{{"max":{amount}}}}}}}"#);
+            let error = House::read(file.as_bytes()).unwrap_err().to_string();
+            assert!(error.contains("a whole number of chips"), "{amount}: {error}");
+        }
+    }
+
+    #[test]
     fn parses_flat_partial_and_utf16_files() {
         let mut expected = Rules::preset("crapless").unwrap();
         expected.limits.place.min = Chips(25);

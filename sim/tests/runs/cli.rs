@@ -299,6 +299,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_passed_run_is_saved_replayed_and_drawn() {
     let shell = Shell::new();
     let run =

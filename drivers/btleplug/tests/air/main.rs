@@ -53,6 +53,7 @@ fn play_works_at_the_minimum_mtu() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn reconnect_adopts_the_new_mtu() {
     let mut cluster = RadioCluster::new(4, CALM, &[517, 23, 188, 60]);
     cluster.gather();

@@ -176,29 +176,49 @@ fn a_batch_contains_only_messages() {
     }
 }
 
+/// Four nodes around node 1, and the two ends of a further link between nodes 0 and 2.
+fn star_with_a_shortcut() -> (MeshCluster, End, End) {
+    let mut cluster = MeshCluster::in_the_clear(4);
+    cluster.join_all(1, [0, 2, 3]);
+    let (near, far) = cluster.join(0, 2);
+    cluster.pass(SECOND);
+    (cluster, near, far)
+}
+
+/// Returns the nodes to which node 1 relays a transaction of node 0, which is lost at the end `far`.
+fn receivers_of_relay(mut cluster: MeshCluster, far: End, validators: &[PeerId]) -> Vec<usize> {
+    cluster.input(1, Input::Validators { peers: validators.iter().copied().collect() });
+    let message = words(ACCOUNT, "transfer");
+    publish(&mut cluster, 0, core::slice::from_ref(&message));
+    cluster.transit.remove(&far);
+    let (&(_, link), frames) = cluster.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
+    let Some(Wired::Frame(frame)) = frames.pop_front() else { panic!("it is pushed") };
+    let (now, mesh) = (cluster.now, &mut cluster.meshes[1]);
+    mesh.handle(now, Input::Received { link, frame });
+    let (lane, author, from) = (Lane::Transactions, Some(peer(ACCOUNT)), Some(link));
+    let attempt = Attempt(0);
+    mesh.handle(now, Input::Broadcast { lane, author, serial: None, attempt, message, from });
+    let outputs: Vec<Output> = core::iter::from_fn(|| mesh.poll()).collect();
+    let sent = outputs.iter().filter_map(|output| match output {
+        Output::Send { link, .. } => Some(cluster.opposite[&(1, *link)].0),
+        _ => None,
+    });
+    sent.collect()
+}
+
 #[test]
 fn validator_transactions_are_relayed_only_to_its_non_neighbours() {
     for (validators, receivers) in [(vec![peer(0)], vec![3]), (vec![], vec![2, 3])] {
-        let mut cluster = MeshCluster::in_the_clear(4);
-        cluster.join_all(1, [0, 2, 3]);
-        let (_, from) = cluster.join(0, 2);
-        cluster.pass(SECOND);
-        cluster.input(1, Input::Validators { peers: validators.into_iter().collect() });
-        let message = words(ACCOUNT, "transfer");
-        publish(&mut cluster, 0, core::slice::from_ref(&message));
-        cluster.transit.remove(&from);
-        let (&(_, link), frames) = cluster.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
-        let Some(Wired::Frame(frame)) = frames.pop_front() else { panic!("it is pushed") };
-        let (now, mesh) = (cluster.now, &mut cluster.meshes[1]);
-        mesh.handle(now, Input::Received { link, frame });
-        let (lane, author, from) = (Lane::Transactions, Some(peer(ACCOUNT)), Some(link));
-        let attempt = Attempt(0);
-        mesh.handle(now, Input::Broadcast { lane, author, serial: None, attempt, message, from });
-        let outputs: Vec<Output> = core::iter::from_fn(|| mesh.poll()).collect();
-        let sent = outputs.iter().filter_map(|output| match output {
-            Output::Send { link, .. } => Some(cluster.opposite[&(1, *link)].0),
-            _ => None,
-        });
-        assert_eq!(sent.collect::<Vec<_>>(), receivers);
+        let (cluster, _, far) = star_with_a_shortcut();
+        assert_eq!(receivers_of_relay(cluster, far, &validators), receivers);
     }
+}
+
+#[test]
+fn validator_transactions_are_relayed_to_a_neighbour_whose_link_has_stalled() {
+    let (mut cluster, near, far) = star_with_a_shortcut();
+    cluster.tell(far, Lane::Votes, Bytes::from("vote"));
+    super::liveness::pass_without(&mut cluster, 8_000, &[near, far]);
+    assert_eq!(cluster.links(2).len(), 2, "the link is still open");
+    assert_eq!(receivers_of_relay(cluster, far, &[peer(0)]), [2, 3]);
 }

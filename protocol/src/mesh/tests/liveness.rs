@@ -4,7 +4,11 @@ use super::*;
 use crate::mesh::cluster::Wired;
 
 /// Advances the time while nothing arrives at the ends in `deaf`. Returns the frames held back.
-fn pass_without(cluster: &mut MeshCluster, millis: u64, deaf: &[End]) -> Vec<(End, Wired)> {
+pub(super) fn pass_without(
+    cluster: &mut MeshCluster,
+    millis: u64,
+    deaf: &[End],
+) -> Vec<(End, Wired)> {
     let mut held = Vec::new();
     for _ in 0..millis / 100 {
         cluster.now = cluster.now + Duration::from_millis(100);
