@@ -159,16 +159,27 @@ async fn a_refused_key_is_a_new_attempt_after_a_light_node_restarts() {
 
 #[tokio::test]
 async fn a_copy_from_before_the_retry_of_a_refused_key_does_not_pay_again() {
-    let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
-    assert_eq!(pay(&player, "a", &to, 1500).await, Err(Code::Refused));
-    let file = cluster.members[1].data_dir.join("idempotency-keys");
-    let copy = std::fs::read(&file).unwrap();
-    cluster.members[0].execute(transfer(&cluster.members[1].address().await, 3000)).await;
-    let paid = pay(&player, "a", &to, 1500).await.unwrap();
-    cluster.stop(1).await;
-    std::fs::write(&file, copy).unwrap();
-    cluster.restart(1).await;
-    assert_eq!(pay(&player, "a", &to, 1500).await, Ok(paid));
+    for _ in 0..10 {
+        let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+        let (host, address) = (&cluster.members[0], cluster.members[1].address().await);
+        let nonce = host.client.account(&address).await.unwrap().nonce;
+        assert_eq!(pay(&player, "a", &to, 1500).await, Err(Code::Refused));
+        let file = cluster.members[1].data_dir.join("idempotency-keys");
+        let copy = std::fs::read(&file).unwrap();
+        host.execute(transfer(&address, 3000)).await;
+        // A link that was still new makes the node confirm the refusal with a no-op. The retry then
+        // has another nonce, which the copy cannot know (`api.md`, after the loss of a disk).
+        if host.client.account(&address).await.unwrap().nonce != nonce {
+            continue;
+        }
+        let paid = pay(&player, "a", &to, 1500).await.unwrap();
+        cluster.stop(1).await;
+        std::fs::write(&file, copy).unwrap();
+        cluster.restart(1).await;
+        assert_eq!(pay(&player, "a", &to, 1500).await, Ok(paid));
+        return;
+    }
+    panic!("the refusal of a sole validator is never believed");
 }
 
 #[tokio::test]
