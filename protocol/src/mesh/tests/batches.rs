@@ -218,7 +218,7 @@ fn validator_transactions_are_relayed_only_to_its_non_neighbours() {
 fn validator_transactions_are_relayed_to_a_neighbour_whose_link_has_stalled() {
     let (mut cluster, near, far) = star_with_a_shortcut();
     cluster.tell(far, Lane::Votes, Bytes::from("vote"));
-    super::liveness::pass_without(&mut cluster, 8_000, &[near, far]);
+    liveness::pass_without(&mut cluster, 8_000, &[near, far]);
     assert_eq!(cluster.links(2).len(), 2, "the link is still open");
     assert_eq!(receivers_of_relay(cluster, far, &[peer(0)]), [2, 3]);
 }
