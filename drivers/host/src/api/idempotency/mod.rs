@@ -35,6 +35,8 @@ use crate::sys::sync::StdArc;
 
 /// The smallest jump of the clock that is kept from ageing the keys.
 const MIN_STEP_MS: u64 = 60_000;
+/// How often one request is signed before it fails as `busy`.
+const MAX_SIGNINGS: u32 = 4;
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Executes keyed requests, one at a time. Blocks on the disk.
@@ -139,7 +141,7 @@ impl Deduplicator {
         };
         let result = match earlier {
             Some(result) => result,
-            None => self.sign_and_send(request, prepared).await,
+            None => self.sign_and_send(request, &prepared).await,
         };
         if let Some((reserved, id)) =
             reserved.zip(result.as_ref().map_or_else(pending_id, |it| Some(it.id)))
@@ -346,8 +348,23 @@ impl Deduplicator {
     async fn sign_and_send(
         &mut self,
         request: &KeyedRequest,
-        prepared: Prepared,
+        prepared: &Prepared,
     ) -> Result<Accepted, RequestError> {
+        for _ in 0..MAX_SIGNINGS {
+            if let Some(accepted) = self.try_sign_and_send(request, prepared).await? {
+                return Ok(accepted);
+            }
+        }
+        Err(CommandError::MempoolFull.into())
+    }
+
+    /// Returns `None` if a full node has used the nonce while the transaction was being stored, as
+    /// it does for an accusation or a no-op. It has then sent nothing.
+    async fn try_sign_and_send(
+        &mut self,
+        request: &KeyedRequest,
+        prepared: &Prepared,
+    ) -> Result<Option<Accepted>, RequestError> {
         if !self.store()?.has_room_for(&request.key) {
             let message = "too many idempotency keys were used in 24 hours: wait until some expire";
             return Err(RequestError::new(
@@ -381,25 +398,20 @@ impl Deduplicator {
             fingerprint: request.fingerprint,
             created_ms: if self.is_strict { now_ms.max(block_ms) } else { now_ms },
             id: signed.id(),
-            invitation: prepared.invitation.map(Box::new),
+            invitation: prepared.invitation.clone().map(Box::new),
             state: State::Signed { transaction: Box::new(signed.clone()), after, doubt: None },
             sent: None,
             is_confirmed: false,
         };
         let key = &request.key;
         self.commit(vec![(key.clone(), Some(record.clone()))])?;
-        let Err(error) = self.send(key, signed, None).await else { return Ok(record.into()) };
+        let Err(error) = self.send(key, signed, None).await else { return Ok(Some(record.into())) };
         if self.is_light || error.code == Code::Halted {
             return Err(self.conclude(key, record, error));
         }
         // A full node has sent nothing.
         self.commit(vec![(key.clone(), None)])?;
-        // The node itself may have signed something in between, such as an accusation.
-        Err(if error.cause.is(CauseCode::NONCE_USED) {
-            CommandError::MempoolFull.into()
-        } else {
-            error
-        })
+        if error.cause.is(CauseCode::NONCE_USED) { Ok(None) } else { Err(error) }
     }
 
     /// Submits a stored transaction again. Returns `None` if blocks prove that it cannot execute.
