@@ -80,6 +80,7 @@
 //! | play with only headers and proofs | [`LightNode`](node::LightNode) |
 //! | forward a private network's messages | [`Relay`](node::Relay) |
 //! | verify a roll offline | [`Receipt`](receipt::Receipt) |
+//! | run a game night, or verify its winner | [`night`] |
 //! | play craps without a network | [`Table`](craps::Table) |
 //!
 //! [`event`] defines everything that a driver exchanges with a node, and
@@ -149,7 +150,7 @@
 //! testing
 //! simulation
 //! node
-//! diagnostic event        light
+//! diagnostic event        light    night
 //! chat       journal      receipt  seat
 //! chain      observation
 //! consensus  ledger
@@ -192,6 +193,7 @@ mod link;
 mod link_map;
 pub mod mesh;
 mod multiples;
+pub mod night;
 pub mod node;
 #[cfg(feature = "simulation")]
 mod observation;

@@ -3,13 +3,13 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
-use core::cmp::Reverse;
 
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::game::{Game, Invitation, MEMBERS, Period, Standing};
 use bitcraps_protocol::chain::{State, TableEntry, rules};
 use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::{self, Contestant};
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
@@ -233,27 +233,22 @@ impl GameView {
     #[doc(hidden)]
     pub fn rank_players(&mut self) {
         for standings in [&mut self.tonight, &mut self.overall] {
-            let mut rank = 1;
-            let mut place = 1;
-            standings.players.sort_by_key(|row| Reverse(row.score));
-            let is_scored = standings.players.first().is_some_and(|row| row.score.is_some());
-            let result = |row: &RankView| row.score.ok_or(row.net);
-            for tied in standings.players.chunk_by_mut(|one, other| result(one) == result(other)) {
-                let shared = place;
-                for row in &mut *tied {
-                    row.has_bet |= row.net != 0;
-                    let has_played = if is_scored {
-                        row.score.is_some()
-                    } else {
-                        row.has_bet || row.on_table > 0
-                    };
-                    let can_win = has_played && !row.is_late && row.player != self.host;
-                    row.rank = rank;
-                    row.place = can_win.then_some(shared);
-                    place += u64::from(can_win);
-                }
-                rank += tied.len() as u64;
-            }
+            let contestants = standings.players.iter_mut().map(|row| {
+                row.has_bet |= row.net != 0;
+                let mut contestant = Contestant::default();
+                contestant.net = row.net;
+                contestant.score = row.score;
+                contestant.has_bet = row.has_bet || row.on_table > 0;
+                contestant.is_barred = row.is_late || row.player == self.host;
+                contestant
+            });
+            let places = night::rank(&Vec::from_iter(contestants));
+            let ranked = places.iter().map(|place| RankView {
+                rank: place.rank,
+                place: place.place,
+                ..standings.players[place.index].clone()
+            });
+            standings.players = ranked.collect();
         }
     }
 

@@ -37,7 +37,6 @@ pub mod key_copy;
 mod life;
 pub mod link;
 pub mod names;
-#[cfg(feature = "std")]
 pub mod night;
 mod odds;
 mod outcome;

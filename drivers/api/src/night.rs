@@ -1,401 +1,75 @@
-//! The off-chain state of a night: its goal, limit on re-buys, breaks and frozen results.
-//!
-//! None of it is on the chain. The host's node knows all of it, and other nodes learn the
-//! [`NightPlan`] from notices in the table's chat.
+//! The off-chain state of a night in a game's JSON. Its rules are in [`bitcraps_protocol::night`].
 
-mod term;
-mod tournament;
-
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
-use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::chat;
-use serde::{Deserialize, Serialize};
-
+use bitcraps_protocol::night::HostChat;
+pub use bitcraps_protocol::night::{
+    BACK, BREAK, BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan,
+    RebuyLimit, STOPPED, Score, Tournament,
+};
 #[doc(hidden)]
-pub use self::term::{Term, is_signal};
-pub use self::tournament::{Score, Tournament};
+pub use bitcraps_protocol::night::{NightResults, Term, counted, is_signal};
+
 use crate::{GameView, LineView};
 
-/// The chat message with which a seated player asks for a break.
-pub const BREAK: &str = "/break";
-/// The chat message with which a seated player ends a break or a rest.
-pub const BACK: &str = "/back";
-/// The notice of a host who stops while the table is open.
-pub const STOPPED: &str = "[night] the host has stopped";
-/// The host's message while breaks are off. It is no `[night]` notice, because a page of release
-/// 0.5.0 takes any of those for the whole plan.
-pub const BREAKS_OFF: &str = "[breaks] the host has turned breaks off";
-/// The host's message that withdraws [`BREAKS_OFF`] during the same night.
-pub const BREAKS_ON: &str = "[breaks] the host has turned breaks on";
-/// The start of every notice.
-const PREFIX: &str = "[night] ";
-/// The notice of a plan without a goal, a limit or a hold.
-const OPEN_PLAY: &str = "no goal, limit or break";
+impl HostChat for GameView {
+    type Line = LineView;
 
-/// A night's goal and limit, and the reason for a pause.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct NightPlan {
-    /// The round of the night's first roll. Only the host's node knows it.
-    pub first_round: Option<u64>,
-    /// The number of rolls, while the table is open.
-    pub goal: Option<NightGoal>,
-    /// The limit on re-buys.
-    pub rebuys: Option<RebuyLimit>,
-    /// Why the table is paused; `None` if it is not, or if the host has paused it.
-    pub hold: Option<Hold>,
-    /// When players may ask for a break, while the table is open. Only the host's node knows it.
-    pub next_break: Option<NextBreak>,
-    /// Whether the host has turned breaks off, whatever `next_break` says.
-    #[serde(default)]
-    pub breaks_off: bool,
-    /// Whether the table is paused until the host says that everybody is in.
-    #[serde(default)]
-    pub lobby: bool,
-    /// The keys of the members who have come to the lobby. Only the host's node knows them.
-    #[serde(default)]
-    pub arrivals: BTreeSet<String>,
-    /// The number of chips to which the host tops up every member, in a rematch with equal chips.
-    pub equal_chips: Option<u64>,
-    /// The part of `equal_chips` that each member already had, by key. For the limit on re-buys,
-    /// it counts as bought in. Only the host's node knows it.
-    #[serde(default)]
-    pub brought: BTreeMap<String, u64>,
-    /// The terms and scores, if the night is a tournament.
-    pub tournament: Option<Tournament>,
-    /// The keys of tonight's players who have lost their connection to the host. Other nodes have
-    /// only their first digits, and only in a night with a lobby.
-    #[serde(default)]
-    pub offline: BTreeSet<String>,
-}
-
-/// A number of rolls, after which the hand is played to its seven-out and the table closes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct NightGoal {
-    /// The number of rolls, from the start of the night.
-    pub rolls: u32,
-    /// The round of the last of them.
-    pub last_round: u64,
-}
-
-/// A limit on re-buys.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct RebuyLimit {
-    /// The number of re-buys that a player can get after one buy-in per night.
-    pub limit: u32,
-    /// The same in chips: a request is declined if tonight's `bought_in` would exceed it.
-    pub max_bought_in: u64,
-}
-
-/// A pause that players can end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct Hold {
-    /// The cause.
-    pub kind: HoldKind,
-    /// The key of the player who asked for the break. Only the host's node knows it.
-    pub by: Option<String>,
-    /// The time at which it ends by itself. Only the host's node knows it.
-    pub until_ms: Option<u64>,
-}
-
-/// The cause of a [`Hold`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum HoldKind {
-    /// A player has asked for a break.
-    Break,
-    /// Everybody with bets is away.
-    Rest,
-}
-
-/// The earliest moment for the next break.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct NextBreak {
-    /// The first round in which anybody may ask.
-    pub round: u64,
-    /// The time from which each player who has had a break may ask again, by key.
-    pub players: BTreeMap<String, u64>,
-}
-
-/// The host's record of a night's bettors and closing buy-ins. Players are given by key or,
-/// if the record is from notices, by its first digits.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
-pub struct NightResults {
-    /// The start of the night, which identifies it.
-    pub started_ms: u64,
-    /// The players who had a bet decided.
-    pub bettors: BTreeSet<String>,
-    /// The night's players and their buy-ins when the table closed.
-    pub closed: Option<BTreeMap<String, u64>>,
-    /// The players who bet in time for a place, once the last counted roll is over.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contenders: Option<BTreeSet<String>>,
-    /// The chips that players got from outside the game, until the table closed.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub received: BTreeMap<String, u64>,
-    /// The terms and scores, if the night is a tournament.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tournament: Option<Tournament>,
-}
-
-impl NightPlan {
-    /// Returns the chat message that announces the plan (`protocol/docs/formats.md`, Night
-    /// notices). Older clients show it as it is.
-    pub fn notice(&self) -> String {
-        let goal = self.goal.map(|goal| {
-            format!("{}, through roll {}", counted(goal.rolls, "roll"), goal.last_round)
-        });
-        let rebuys = self.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
-        let hold = self.hold.as_ref().map(|hold| hold.kind.notice().to_string());
-        let parts: Vec<_> = [goal, rebuys, hold].into_iter().flatten().collect();
-        format!("{PREFIX}{}", if parts.is_empty() { OPEN_PLAY.into() } else { parts.join("; ") })
+    fn host_texts<'a>(&self, lines: &'a [LineView]) -> Vec<&'a str> {
+        let since_start = lines.iter().rev().take_while(|line| line.at_ms >= self.started_ms);
+        let own = since_start.filter(|line| line.from == self.host.peer);
+        own.map(|line| line.text.as_str()).collect()
     }
 
-    /// Returns the plan in the host's latest notice among `lines`, the chat of the game's table,
-    /// completed by the latest messages about the other terms.
-    pub fn from_chat(game: &GameView, lines: &[LineView]) -> Option<Self> {
-        let texts = host_texts(game, lines);
-        let mut lobby = None;
-        let mut equal_chips = None;
-        let mut tournament = None;
-        let mut offline = BTreeSet::new();
-        for term in texts.iter().rev().filter_map(|text| Term::parse(text)) {
-            match term {
-                Term::Lobby(is_open) => lobby = Some(is_open),
-                Term::EqualChips(chips) => equal_chips = Some(chips),
-                Term::Tournament(latest) => tournament = latest,
-                Term::Offline(keys) => offline = keys,
-                Term::Contenders(_) | Term::Received(_) => {}
-            }
-        }
-        let link_buy_in = game.invitation.as_ref().map_or(0, |link| link.buy_in);
-        let first_buy_in = equal_chips.unwrap_or(link_buy_in);
-        let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in, first_buy_in));
-        let has_terms = lobby.is_some() || equal_chips.is_some() || tournament.is_some();
-        let plan = Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
-            .or_else(|| has_terms.then(Self::default))?;
-        Some(Self { lobby: lobby == Some(true), equal_chips, tournament, offline, ..plan })
+    fn buy_in(&self) -> u64 {
+        self.buy_in
     }
 
-    /// Whether the player with this key has lost their connection to the host.
-    pub fn is_offline(&self, key: &str) -> bool {
-        self.offline.iter().any(|digits| key.starts_with(digits))
-    }
-
-    /// Whether `player`, who has `bought_in` chips tonight, may get a re-buy of `amount`.
-    pub fn allows_rebuy(&self, player: &str, bought_in: u64, amount: u64) -> bool {
-        let brought = self.brought.get(player).copied().unwrap_or(0);
-        self.tournament.is_none()
-            && self
-                .rebuys
-                .is_none_or(|limit| limit.allows(bought_in.saturating_add(brought), amount))
-    }
-
-    /// Applies the first message about breaks in `texts`. A host need not announce open play, but a
-    /// missing `plan` is unknown if the chat `is_truncated`.
-    fn with_breaks(plan: Option<Self>, texts: &[&str], is_truncated: bool) -> Option<Self> {
-        let Some(latest) = texts.iter().find(|text| [BREAKS_OFF, BREAKS_ON].contains(text)) else {
-            return plan;
-        };
-        let plan = plan.or_else(|| (!is_truncated).then(Self::default))?;
-        Some(Self { breaks_off: *latest == BREAKS_OFF, ..plan })
-    }
-
-    fn parse(text: &str, buy_in: u64, link_buy_in: u64) -> Option<Self> {
-        let mut plan = Self::default();
-        for part in text.strip_prefix(PREFIX)?.split("; ") {
-            match part.split(' ').collect::<Vec<_>>()[..] {
-                [rolls, _, "through", "roll", last] => {
-                    let (rolls, last_round) = (rolls.parse().ok()?, last.parse().ok()?);
-                    plan.goal = Some(NightGoal { rolls, last_round });
-                }
-                [limit, _, "each"] => {
-                    plan.rebuys = Some(RebuyLimit::new(limit.parse().ok()?, buy_in, link_buy_in));
-                }
-                _ => {
-                    let mut kinds = [HoldKind::Break, HoldKind::Rest].into_iter();
-                    let kind = kinds.find(|kind| kind.notice() == part);
-                    plan.hold = kind.map(|kind| Hold { kind, by: None, until_ms: None });
-                }
-            }
-        }
-        (plan.notice() == text).then_some(plan)
-    }
-}
-
-impl NightGoal {
-    /// Returns the goal of a night whose first roll is in `first_round`.
-    pub const fn new(rolls: u32, first_round: u64) -> Self {
-        Self { rolls, last_round: first_round.saturating_add(rolls as u64).saturating_sub(1) }
-    }
-
-    /// Returns the number of rolls that are left while the table is in `round`.
-    pub const fn left(self, round: u64) -> u64 {
-        self.last_round.saturating_add(1).saturating_sub(round)
-    }
-}
-
-impl RebuyLimit {
-    /// Returns the limit for a game whose re-buys have `buy_in` chips, and whose link pays
-    /// `link_buy_in`.
-    pub fn new(limit: u32, buy_in: u64, link_buy_in: u64) -> Self {
-        let rebuys = buy_in.saturating_mul(limit.into());
-        Self { limit, max_bought_in: rebuys.saturating_add(buy_in.max(link_buy_in)) }
-    }
-
-    /// Whether a player who has `bought_in` chips tonight may get `amount` more.
-    pub const fn allows(self, bought_in: u64, amount: u64) -> bool {
-        bought_in.saturating_add(amount) <= self.max_bought_in
-    }
-}
-
-impl Hold {
-    /// Creates a hold that ends at `until_ms`.
-    pub const fn new(kind: HoldKind, by: Option<String>, until_ms: u64) -> Self {
-        Self { kind, by, until_ms: Some(until_ms) }
-    }
-}
-
-impl HoldKind {
-    const fn notice(self) -> &'static str {
-        match self {
-            Self::Break => "break until somebody says /back",
-            Self::Rest => "play rests until a player with bets is back",
-        }
-    }
-}
-
-impl NightResults {
-    /// Returns the results that the host has announced in `lines`, the chat of the game's table.
-    pub fn from_chat(game: &GameView, lines: &[LineView]) -> Self {
-        let mut results = Self { started_ms: game.started_ms, ..Self::default() };
-        for term in host_texts(game, lines).into_iter().rev().filter_map(Term::parse) {
-            match term {
-                Term::Contenders(keys) => results.contenders = keys,
-                Term::Received(chips) => results.received = chips,
-                Term::Tournament(latest) => results.tournament = latest,
-                Term::Lobby(_) | Term::EqualChips(_) | Term::Offline(_) => {}
-            }
-        }
-        results
-    }
-
-    /// Marks bettors, latecomers, scores and received chips in `game`. Once the table has closed,
-    /// undoes later arrivals and re-buys in tonight's standings. Does nothing to another night.
-    pub fn apply(&self, game: &mut GameView) {
-        if game.started_ms != self.started_ms {
-            return;
-        }
-        if let Some(closed) = self.closed.as_ref().filter(|_| game.round.is_none()) {
-            game.tonight.players.retain_mut(|row| {
-                closed.get(&row.player.peer).map(|bought_in| row.bought_in = *bought_in).is_some()
-            });
-        }
-        for row in game.tonight.players.iter_mut().chain(&mut game.overall.players) {
-            row.has_bet |= self.bettors.contains(&row.player.peer);
-        }
-        for row in &mut game.tonight.players {
-            let is_meant = |digits: &String| row.player.peer.starts_with(digits.as_str());
-            row.is_late |= self.contenders.as_ref().is_some_and(|keys| !keys.iter().any(is_meant));
-            if let Some((_, chips)) = self.received.iter().find(|(key, _)| is_meant(key)) {
-                row.received = *chips;
-            }
-            if let Some(tournament) = &self.tournament {
-                let score = tournament.score(&row.player.peer);
-                row.score = score.map(|it| it.score);
-                row.missed = score.map(|it| it.missed);
-                row.is_late = score.is_some_and(|it| !tournament.has_place(it));
-            }
-        }
-        game.rank_players();
+    fn link_buy_in(&self) -> u64 {
+        self.invitation.as_ref().map_or(0, |link| link.buy_in)
     }
 }
 
 impl GameView {
     /// Returns the terms and scores, if the night is known to be a tournament.
+    #[cfg(feature = "std")]
     pub fn tournament(&self) -> Option<&Tournament> {
         self.plan.as_ref()?.tournament.as_ref()
     }
 
     /// Whether the night waits for the host to say that everybody is in.
+    #[cfg(feature = "std")]
     pub fn is_in_lobby(&self) -> bool {
         self.paused && self.plan.as_ref().is_some_and(|plan| plan.lobby && plan.hold.is_none())
     }
-}
 
-/// Returns the host's messages of this night, newest first.
-fn host_texts<'a>(game: &GameView, lines: &'a [LineView]) -> Vec<&'a str> {
-    let since_start = lines.iter().rev().take_while(|line| line.at_ms >= game.started_ms);
-    since_start.filter(|line| line.from == game.host.peer).map(|line| line.text.as_str()).collect()
-}
-
-/// Formats a number with a noun, which gets an `s` unless the number is 1.
-#[doc(hidden)]
-pub fn counted(number: impl Into<u64>, noun: &str) -> String {
-    let number = number.into();
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The golden file, which the page's parser is tested on too.
-    #[derive(Deserialize)]
-    struct Golden {
-        buy_in: u64,
-        link_buy_in: u64,
-        plans: BTreeMap<String, NightPlan>,
-        stopped: String,
-        breaks_off: String,
-        breaks_on: String,
-        not_plans: Vec<String>,
-        terms: BTreeMap<String, Term>,
-        not_terms: Vec<String>,
-    }
-
-    #[test]
-    fn replies_about_breaks_do_not_replace_a_plan_that_has_left_the_chat() {
-        let off = Some(NightPlan { breaks_off: true, ..NightPlan::default() });
-        assert_eq!(NightPlan::with_breaks(None, &[BREAKS_OFF, BREAKS_ON], false), off);
-        assert_eq!(NightPlan::with_breaks(None, &[BREAKS_OFF], true), None);
-        assert_eq!(NightPlan::with_breaks(Some(NightPlan::default()), &[BREAKS_OFF], true), off);
-    }
-
-    #[test]
-    fn notices_match_the_golden_file() {
-        let golden: Golden = serde_json::from_str(include_str!("night-notices.json")).unwrap();
-        let parse = |text: &str| NightPlan::parse(text, golden.buy_in, golden.link_buy_in);
-        for (text, plan) in &golden.plans {
-            assert_eq!(plan.notice(), *text);
-            assert_eq!(parse(text).as_ref(), Some(plan), "{text}");
+    /// Marks bettors, latecomers, scores and received chips. Once the table has closed, undoes later
+    /// arrivals and re-buys in tonight's standings. Ignores the results of another night.
+    #[doc(hidden)]
+    pub fn apply(&mut self, results: &NightResults) {
+        if self.started_ms != results.started_ms {
+            return;
         }
-        let others = [golden.stopped, golden.breaks_off, golden.breaks_on];
-        assert_eq!(others, [STOPPED, BREAKS_OFF, BREAKS_ON]);
-        for (text, term) in &golden.terms {
-            assert_eq!(term.notice(), *text);
-            assert_eq!(Term::parse(text).as_ref(), Some(term), "{text}");
-            assert!(is_signal(text, true) && !is_signal(text, false), "{text}");
+        if let Some(closed) = results.closed.as_ref().filter(|_| self.round.is_none()) {
+            self.tonight.players.retain_mut(|row| {
+                closed.get(&row.player.peer).map(|bought_in| row.bought_in = *bought_in).is_some()
+            });
         }
-        for text in golden.not_terms.iter().chain(golden.plans.keys()) {
-            assert_eq!(Term::parse(text), None, "{text}");
+        for row in self.tonight.players.iter_mut().chain(&mut self.overall.players) {
+            row.has_bet |= results.bettors.contains(&row.player.peer);
         }
-        for text in golden.not_plans.iter().chain(&others).chain(golden.terms.keys()) {
-            assert_eq!(parse(text), None, "{text}");
+        for row in &mut self.tonight.players {
+            let key = &row.player.peer;
+            row.received = results.received_by(key).unwrap_or(row.received);
+            if let Some(tournament) = &results.tournament {
+                let score = tournament.score(key);
+                row.score = score.map(|own| own.score);
+                row.missed = score.map(|own| own.missed);
+                row.is_late = results.is_late(key);
+            } else {
+                row.is_late |= results.is_late(key);
+            }
         }
+        self.rank_players();
     }
 }

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 import { BREAKS, STOPPED, isNotice, termsOf } from '../page/night/notices.js';
 
-const golden = JSON.parse(readFileSync(new URL('../../api/src/night-notices.json', import.meta.url), 'utf8'));
+const golden = JSON.parse(readFileSync(new URL('../../../protocol/src/night/notices.json', import.meta.url), 'utf8'));
 
 test('notices match the golden file', () => {
   for (const [notice, { goal = null, hold = null, rebuys }] of Object.entries(golden.plans)) {

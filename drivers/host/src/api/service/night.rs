@@ -125,7 +125,7 @@ impl Service {
             for row in &mut game.overall.players {
                 row.has_bet |= state.season_bettors.contains(&row.player.peer);
             }
-            state.results.apply(&mut game);
+            game.apply(&state.results);
             game.plan = Some(state.plan.clone());
             return Ok((game, Origin::Program(state)));
         }
@@ -142,8 +142,8 @@ impl Service {
             game.started_ms = local_ms.saturating_sub(LIGHT_TOLERANCE_MS);
         }
         game.plan = NightPlan::from_chat(&game, &chat.lines).filter(|_| game.round.is_some());
-        let results = NightResults::from_chat(&game, &chat.lines);
-        results.apply(&mut game);
+        let results = NightResults::from_chat(&game, game.started_ms, &chat.lines);
+        game.apply(&results);
         game.started_ms = started_ms;
         Ok((game, Origin::Notices(Box::new(results))))
     }

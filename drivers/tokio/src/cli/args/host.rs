@@ -2,6 +2,7 @@
 
 use bitcraps_host::api::night::Tournament;
 use bitcraps_host::host_options::HostOption;
+use bitcraps_protocol::night::director::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 
@@ -9,7 +10,6 @@ use super::network::seconds;
 use super::node_flags::NodeFlags;
 use super::table::HouseOptions;
 use super::words::{any_chips, chips};
-use crate::cli::host::director::decide::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
 
 /// Appended to the help of `host`.
 pub(crate) const EXAMPLES: &str = "\

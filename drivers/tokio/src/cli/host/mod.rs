@@ -33,6 +33,7 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
+use bitcraps_protocol::night::director::Settings as NightOptions;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::config::{DEFAULT_WEB, Settings, Source};
 use bitcraps_tokio::data_dir::DataDir;
@@ -41,7 +42,7 @@ use tokio::sync::watch;
 
 use self::announce::{announce, practice};
 use self::console::Console;
-use self::director::{Driver, decide};
+use self::director::Driver;
 use self::night::{Night, Rematch};
 use super::args::Host;
 use super::dev::Humans;
@@ -130,12 +131,11 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             }
             let requests = running.night().requests();
             let rematch = Rematch { host: &host, name: &name, rules: night.rules };
-            let options = decide::Settings {
-                rolls: host.rolls,
-                rebuys: host.rebuys,
-                bots: host.bots,
-                tournament: host.tournament,
-            };
+            let mut options = NightOptions::default();
+            options.rolls = host.rolls;
+            options.rebuys = host.rebuys;
+            options.bots = host.bots;
+            options.tournament = host.tournament;
             let breaks_off = !config.breaks.value;
             let driver =
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)

@@ -125,8 +125,7 @@ async fn with_bettors(client: &Client, mut game: GameView) -> GameView {
     let even = game.tonight.players.iter().filter(|row| !row.has_bet && row.net == 0);
     let even = even.map(|row| row.player.peer.clone()).collect();
     let bettors = bettors(client, game.table, game.started_ms, even).await;
-    NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() }
-        .apply(&mut game);
+    game.apply(&NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() });
     game
 }
 
@@ -449,7 +448,7 @@ mod tests {
         let mut game = game(&rows, &rows);
         let contenders = Some(["maya00".to_owned()].into());
         let received = [("maya00".to_owned(), 499)].into();
-        NightResults { contenders, received, ..NightResults::default() }.apply(&mut game);
+        game.apply(&NightResults { contenders, received, ..NightResults::default() });
         assert_eq!(
             ranked(&game, Period::Tonight),
             ["1 maya 500 7 -101 received 499", "- ben 500 7 -1 late"]
@@ -463,8 +462,11 @@ mod tests {
         let mut game = game(&rows, &rows);
         let closed = ["anna00", "ben00", "maya00"].map(|key| (key.to_owned(), 500));
         let bettors = ["ben00".to_owned()].into();
-        NightResults { bettors, closed: Some(closed.into()), ..NightResults::default() }
-            .apply(&mut game);
+        game.apply(&NightResults {
+            bettors,
+            closed: Some(closed.into()),
+            ..NightResults::default()
+        });
         let tonight = ["1 ben 500 7 0", "2 maya 500 7 -5", "- anna 500 7 0"];
         assert_eq!(ranked(&game, Period::Tonight), tonight);
         let ranks = game.tonight.players.iter().map(|row| (row.rank, row.place));

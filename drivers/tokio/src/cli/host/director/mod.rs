@@ -2,16 +2,10 @@
 //! its actions, and stores and announces its state.
 
 mod announcer;
-mod contest;
-pub(crate) mod decide;
-mod presence;
 pub(super) mod scene;
 mod scorer;
 pub(crate) mod stored;
-#[cfg(test)]
-mod tests;
 mod top_up;
-mod tournament;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -22,11 +16,16 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
 use bitcraps_host::api::{
-    CauseCode, Code, NightRequest, NightState, OperationRequest, PendingNightRequest, RequestError,
+    CauseCode, Code, NightRequest, NightSettings, NightState, OperationRequest,
+    PendingNightRequest, RequestError,
 };
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chat::{LINES, Room};
 use bitcraps_protocol::event::Notice;
+use bitcraps_protocol::night::director::{
+    Action, ChoiceError, Director, Input, Lobby, MAX_BOTS, Presence, Scene, Settings,
+};
+use bitcraps_protocol::time::Time;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
@@ -37,10 +36,7 @@ use tokio::time::sleep;
 
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
-use self::contest::Lobby;
-use self::decide::{Action, Director, Input, Settings};
-use self::presence::Presence;
-use self::scene::{Bans, Reading, Scene};
+use self::scene::{Bans, Reading};
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::game::plan::LOBBY;
@@ -50,7 +46,7 @@ use super::standings;
 use super::unseat::remove_and_readmit;
 use crate::cli::dev::Humans;
 use crate::cli::exit::{cause, sentence};
-use crate::cli::output::aside;
+use crate::cli::output::{aside, grouped, quantity};
 
 /// The interval between steps while nothing happens.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
@@ -91,6 +87,8 @@ pub(super) struct Driver<'a> {
     /// The time since which the table has been due to close.
     close_due_at: Option<Instant>,
     presence: Presence,
+    /// The origin of the times for `presence`.
+    started_at: Instant,
     received: Tracker,
     is_lobby_logged: bool,
     top_ups: TopUpGuard,
@@ -126,7 +124,8 @@ impl<'a> Driver<'a> {
             client: client.with_retries(RETRIES),
             humans: humans.clone(),
             rematch,
-            presence: Presence::new(director.pages(), Instant::now()),
+            presence: Presence::new(director.pages(), Time::ZERO),
+            started_at: Instant::now(),
             director,
             stored,
             has_storage_failed: false,
@@ -267,10 +266,10 @@ impl<'a> Driver<'a> {
         if self.breaks_off && matches!(input, Input::BreakRequested(_)) {
             self.breaks_announcer.request();
         }
-        let actions = self.director.handle(&scene, input)?;
+        let actions = self.director.handle(&scene, input).map_err(refusal)?;
         // Before the actions, so that a pause always has its reason, also after a crash.
         self.store().await;
-        let state = self.director.state(&scene);
+        let state = self.state(&scene);
         link.publish(state.clone());
         match (std::mem::replace(&mut self.is_lobby_logged, state.plan.lobby), state.plan.lobby) {
             (false, true) => tracing::info!("the night is {LOBBY}: `bitcraps game start`"),
@@ -290,6 +289,27 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
+    /// Returns the state for the API. `scene` is that of the latest step.
+    fn state(&self, scene: &Scene) -> NightState {
+        let (chosen, plan) = (self.director.settings(), self.director.plan(scene));
+        let mut settings = NightSettings::default();
+        settings.rolls = chosen.rolls;
+        settings.rebuys = chosen.rebuys;
+        settings.bots = chosen.bots;
+        settings.tournament = chosen.tournament;
+        settings.max_bots = MAX_BOTS;
+        settings.in_lobby = plan.lobby;
+        let mut results = self.director.results().rev().cloned();
+        NightState {
+            settings,
+            plan,
+            results: results.next().unwrap_or_default(),
+            previous: results.next(),
+            season_bettors: self.director.season_bettors().clone(),
+            bots: self.director.bots().clone(),
+        }
+    }
+
     async fn read(&mut self) -> Option<Scene> {
         let handle = self.running.handle();
         let Reading { mut scene, table, bans } = scene::read(handle, self.humans.bots()).await?;
@@ -297,7 +317,8 @@ impl<'a> Driver<'a> {
         scene.breaks_off = self.breaks_off;
         let in_tournament = scene.table.is_some() && self.director.tournament().is_some();
         let linked = scene::linked(handle, in_tournament);
-        scene.offline = self.presence.update(&scene, &linked, Instant::now());
+        scene.offline =
+            self.presence.update(&scene, &linked, Time::ZERO + self.started_at.elapsed());
         self.score(&scene).await;
         let host = self.running.address().peer.to_string();
         let players = scene.members.iter().filter(|(key, _)| **key != host);
@@ -437,6 +458,7 @@ impl<'a> Driver<'a> {
                 sleep(DELIVERY_TIME).await;
                 OperationRequest::CloseTable { table }
             }
+            other => unreachable!("the director and its driver are released together: {other:?}"),
         };
         // The state may have changed since the scene. The next step decides again.
         if let Err(error) = execute(&self.client, operation).await {
@@ -451,6 +473,26 @@ impl<'a> Driver<'a> {
             self.running.night().take_pause(table);
         }
     }
+}
+
+fn refusal(error: ChoiceError) -> RequestError {
+    let cause = match error {
+        ChoiceError::InTournament | ChoiceError::NightHasBegun => CauseCode::TABLE_OPEN,
+        ChoiceError::GoalPassed { .. } => CauseCode::GOAL_PASSED,
+        ChoiceError::TableClosed => CauseCode::TABLE_CLOSED,
+        ChoiceError::NotInLobby => CauseCode::PAUSED,
+        ChoiceError::TooFewChips { level, cost } => {
+            let message = format!(
+                "topping everybody up to {} takes {}, which is over half of yours: play again \
+                 without equal chips",
+                grouped(level),
+                quantity(cost, "chip")
+            );
+            return RequestError::new(Code::Refused, CauseCode::INSUFFICIENT_FUNDS, message);
+        }
+        _ => return RequestError::invalid(error.to_string()),
+    };
+    RequestError::new(Code::Refused, cause, error.to_string())
 }
 
 /// Returns a signal for new blocks, and the players' requests with their tables. Counts the chat's

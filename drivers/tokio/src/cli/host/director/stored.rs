@@ -7,9 +7,8 @@ use anyhow::Context as _;
 use bitcraps_host::api::GameView;
 use bitcraps_host::data_dir::layout::RECOVERED_NIGHTS;
 use bitcraps_host::user_file;
+use bitcraps_protocol::night::director::Director;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
-
-use super::decide::Director;
 
 const FILE: &str = "nights";
 const HEADER: &str = "bitcraps nights 1";
@@ -53,7 +52,7 @@ pub(crate) fn complete(data_dir: &DataDir, games: &mut [GameView]) {
         for row in &mut game.overall.players {
             row.has_bet |= director.season_bettors().contains(&row.player.peer);
         }
-        director.results().for_each(|results| results.apply(game));
+        director.results().for_each(|results| game.apply(results));
         game.rank_players();
     }
 }
@@ -65,4 +64,18 @@ pub(super) fn encode(director: &Director) -> String {
 pub(super) fn decode(text: &str) -> Option<Director> {
     let (_, json) = text.split_once('\n').filter(|(header, _)| header.trim_end() == HEADER)?;
     serde_json::from_str(json).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The core's tests have the golden JSON.
+    #[test]
+    fn header_names_the_version() {
+        let file = encode(&Director::default());
+        assert!(file.starts_with("bitcraps nights 1\n{") && file.ends_with("}\n"), "{file}");
+        assert_eq!(decode(&file), Some(Director::default()));
+        assert_eq!(decode(&file.replace("nights 1", "nights 2")), None);
+    }
 }

@@ -65,7 +65,9 @@ pub(crate) async fn outcome(client: &Client, game: &GameView) -> Option<String> 
     let winner = winner(game)?;
     let has_heard_all = async {
         let chat = client.lines_of(Some(game.table), None).await.ok()?;
-        NightResults::from_chat(game, &chat.lines).tournament.filter(Tournament::is_over)
+        NightResults::from_chat(game, game.started_ms, &chat.lines)
+            .tournament
+            .filter(Tournament::is_over)
     };
     // After the close, only the host's node has a plan.
     Some(if game.plan.is_some() || has_heard_all.await.is_some() {

@@ -22,8 +22,7 @@ fn night(played: u32, scores: [i64; 2]) -> GameView {
     let plan: NightPlan = serde_json::from_value(json!({"tournament": terms})).unwrap();
     let mut game = game(CLEO, &[], &[], 500).unwrap();
     game.round = Some(1);
-    NightResults { tournament: plan.tournament.clone(), ..NightResults::default() }
-        .apply(&mut game);
+    game.apply(&NightResults { tournament: plan.tournament.clone(), ..NightResults::default() });
     game.plan = Some(plan);
     game
 }

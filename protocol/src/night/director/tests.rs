@@ -3,13 +3,12 @@
 mod contest;
 mod tournament;
 
-use bitcraps_host::api::Code;
-use bitcraps_host::api::night::{BREAKS_OFF, BREAKS_ON, HoldKind};
+use alloc::borrow::ToOwned as _;
+use alloc::string::ToString as _;
+
 use proptest::prelude::*;
 
-use super::decide::{Action, BREAK_INTERVAL_MS, BREAK_MS, Director, Input, REST_MS, Settings};
-use super::scene::{Member, Scene, Seat, Table};
-use super::stored::{decode, encode};
+use super::*;
 
 const FIRST_ROUND: u64 = 7;
 const PLAYERS: [&str; 3] = ["anna", "ben", "cleo"];
@@ -59,7 +58,8 @@ impl Night {
     }
 
     fn restart(&mut self) {
-        self.director = decode(&encode(&self.director)).unwrap();
+        self.director =
+            serde_json::from_str(&serde_json::to_string(&self.director).unwrap()).unwrap();
         self.director.start(self.options, self.scene.started_ms);
     }
 
@@ -134,7 +134,7 @@ impl Night {
     }
 
     fn hold(&self) -> Option<HoldKind> {
-        self.director.state(&self.scene).plan.hold.map(|hold| hold.kind)
+        self.director.plan(&self.scene).hold.map(|hold| hold.kind)
     }
 }
 
@@ -176,7 +176,10 @@ fn later_goal_cancels_only_a_last_hand_that_a_goal_has_called() {
     let mut night = Night::with_goal(1);
     night.roll(false);
     let refusal = night.director.handle(&night.scene, Input::GoalChosen(Some(1))).unwrap_err();
-    assert_eq!(refusal.message, "this night has had 1 roll: choose more, or call the last hand");
+    assert_eq!(
+        refusal.to_string(),
+        "this night has had 1 roll: choose more, or call the last hand"
+    );
     assert_eq!(night.send(Input::GoalChosen(Some(10))), [Action::CancelLastHand]);
     night.table().is_last_hand = true;
     assert_eq!(night.send(Input::GoalChosen(Some(20))), NOTHING);
@@ -193,7 +196,8 @@ fn choices_out_of_range_change_nothing() {
         Input::BotsChosen(9),
     ] {
         let refusal = night.director.handle(&night.scene, input).unwrap_err();
-        assert_eq!((refusal.code, &night.director), (Code::BadRequest, &before));
+        assert!(matches!(refusal, ChoiceError::OutOfRange { .. }));
+        assert_eq!(night.director, before);
     }
 }
 
@@ -301,7 +305,7 @@ fn closed_night_keeps_its_players_and_the_next_one_counts_from_its_own_start() {
     night.roll(false);
     night.member("anna").has_bet = false;
     night.roll(true);
-    let closed = night.director.state(&night.scene).results;
+    let closed = night.director.tonight.results.clone();
     assert_eq!(closed.bettors, ["anna".to_owned()].into());
     assert_eq!(closed.closed, Some(PLAYERS.map(|name| (name.to_owned(), 500)).into()));
     *night.member("late") = Member { takes_part: true, bought_in: 500, ..Member::default() };
@@ -311,9 +315,9 @@ fn closed_night_keeps_its_players_and_the_next_one_counts_from_its_own_start() {
     night.scene.table = Some(Table { round: 1, ..Table::default() });
     night.tick();
     assert_eq!(night.director.results().next(), Some(&closed));
-    let next = night.director.state(&night.scene);
-    assert_eq!((next.plan.goal.unwrap().last_round, next.results.bettors.len()), (2, 0));
-    assert_eq!(next.season_bettors, closed.bettors);
+    let (plan, results) = (night.director.plan(&night.scene), &night.director.tonight.results);
+    assert_eq!((plan.goal.unwrap().last_round, results.bettors.len()), (2, 0));
+    assert_eq!(night.director.season_bettors, closed.bettors);
 }
 
 #[test]
@@ -321,7 +325,7 @@ fn recovered_results_close_an_earlier_night_but_not_an_open_table() {
     let (mut lost, mut restored) = (Night::with_goal(2), Night::with_goal(2));
     lost.roll(false);
     lost.roll(true);
-    let closed = lost.director.state(&lost.scene).results;
+    let closed = lost.director.tonight.results.clone();
     assert!(closed.closed.is_some());
     restored.director.recover(&lost.director);
     assert!(!restored.director.is_closed());
@@ -357,7 +361,6 @@ fn turning_breaks_off_ends_and_refuses_breaks_but_not_rests() {
 #[test]
 fn stored_format_stays_readable() {
     const GOLDEN: &str = concat!(
-        "bitcraps nights 1\n",
         r#"{"options":{"rolls":20,"rebuys":null,"bots":0},"#,
         r#""settings":{"rolls":20,"rebuys":null,"bots":0},"#,
         r#""tonight":{"results":{"started_ms":1000,"bettors":[],"closed":null},"first_round":7,"#,
@@ -365,13 +368,11 @@ fn stored_format_stays_readable() {
         r#""is_hold_over":false,"next_break":{"round":8,"players":{"ben":1801000}},"#,
         r#""is_rest_waived":false,"plays_on":null},"#,
         r#""season_bettors":[],"pages":["anna","ben","cleo"],"bots":["bot"],"earlier":[]}"#,
-        "\n"
     );
     let mut night = Night::with_goal(20);
     night.ask_for_break("ben");
-    assert_eq!(encode(&night.director), GOLDEN);
-    assert_eq!(decode(GOLDEN), Some(night.director));
-    assert_eq!(decode(&GOLDEN.replace("nights 1", "nights 2")), None);
+    assert_eq!(serde_json::to_string(&night.director).unwrap(), GOLDEN);
+    assert_eq!(serde_json::from_str::<Director>(GOLDEN).unwrap(), night.director);
 }
 
 #[derive(Clone, Debug)]

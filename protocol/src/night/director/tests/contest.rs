@@ -26,7 +26,7 @@ impl Night {
     }
 
     fn contenders(&self) -> Option<String> {
-        let keys = self.director.state(&self.scene).results.contenders?;
+        let keys = self.director.tonight.results.contenders.clone()?;
         Some(Vec::from_iter(keys).join(" "))
     }
 }
@@ -43,7 +43,7 @@ fn only_the_host_ends_a_lobby_and_a_restart_does_not_reopen_it() {
     assert_eq!(night.ask_for_break("ben"), NOTHING);
     assert_eq!(night.say_back("ben"), NOTHING);
     assert_eq!(night.wait(2 * REST_MS), NOTHING);
-    let plan = night.director.state(&night.scene).plan;
+    let plan = night.director.plan(&night.scene);
     assert_eq!((plan.lobby, plan.arrivals), (true, ["ben".to_owned()].into()));
     assert_eq!(night.send(Input::StartChosen), [Action::Resume]);
     assert_eq!(night.send(Input::StartChosen), NOTHING);
@@ -98,7 +98,7 @@ fn closed_night_ignores_later_goals_and_transfers() {
     night.member("anna").received = Some(70);
     night.send(Input::GoalChosen(None));
     assert_eq!(night.contenders().unwrap(), "anna");
-    assert_eq!(night.director.state(&night.scene).results.received["anna"], 20);
+    assert_eq!(night.director.tonight.results.received["anna"], 20);
 
     let mut night = Night::closed([500; 3]);
     night.send(Input::GoalChosen(Some(1)));
@@ -144,7 +144,7 @@ fn equal_chips_that_the_host_cannot_afford_are_refused() {
         .director
         .handle(&night.scene, Input::RematchChosen { equal_chips: true })
         .unwrap_err();
-    assert!(refusal.message.contains("up to 3,000 takes 6,000 chips"), "{refusal}");
+    assert_eq!(refusal, ChoiceError::TooFewChips { level: 3_000, cost: 6_000 });
     assert_eq!(night.director, before);
 }
 
@@ -161,7 +161,7 @@ fn transfers_after_the_close_earn_no_top_up_and_show_in_the_rematch() {
             night.member(player).received = Some(0);
         }
         assert_eq!(night.tick(), NOTHING);
-        let received = night.director.state(&night.scene).results.received;
+        let received = night.director.tonight.results.received.clone();
         assert_eq!(received, [("cleo".to_owned(), 500)].into());
     }
 }

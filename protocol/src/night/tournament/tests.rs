@@ -1,9 +1,8 @@
 use std::println;
 
-use bitcraps_protocol::craps::{Chips, RollTicket};
-use bitcraps_protocol::rng::Rng;
-
 use super::*;
+use crate::craps::{Chips, RollTicket};
+use crate::rng::Rng;
 
 const BANK: u8 = 9;
 
@@ -186,7 +185,7 @@ fn notice_of_a_full_game_keeps_the_best_scores() {
     tournament.scores = (0..160).map(|player| (key(player), score(player))).collect();
     let parsed = Tournament::parse(&tournament.notice()).unwrap();
     assert!((140..160).all(|player| parsed.score(&key(player)) == Some(score(player))));
-    assert!(tournament.notice().len() <= bitcraps_protocol::chat::TEXT_BYTES);
+    assert!(tournament.notice().len() <= crate::chat::TEXT_BYTES);
 }
 
 /// The variable `TOURNAMENTS` sets their number. Wins are counted by score alone, without the rule

@@ -1,14 +1,13 @@
-//! The chat message with a tournament's terms and scores (`protocol/docs/formats.md`, Night notices).
+//! The chat message with a tournament's terms and scores (`docs/formats.md`, Night notices).
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use bitcraps_protocol::chat::TEXT_BYTES;
-
 use super::super::term::{parse_key, parse_number};
 use super::{Score, Tournament};
+use crate::chat::TEXT_BYTES;
 
 const PREFIX: &str = "[places] tournament of ";
 /// The number of players that fit with keys that are too long to imitate. About 20 fit with short ones.

@@ -3,10 +3,12 @@
 //! A player who has never been linked to the host may play through another node, and so is never
 //! offline.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use core::time::Duration;
 
-use super::scene::Scene;
+use super::Scene;
+use crate::time::Time;
 
 /// The age at which a page's heartbeat, which is due every two seconds, is missing.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -16,33 +18,30 @@ const GRACE: Duration = Duration::from_secs(4);
 const RESTART_GRACE: Duration = Duration::from_secs(10);
 
 /// The keys that are linked to the host, each with the age of its heartbeat if it sends any.
-pub(super) type Linked = BTreeMap<String, Option<Duration>>;
+pub type Linked = BTreeMap<String, Option<Duration>>;
 
-pub(super) struct Presence {
+/// The connections of a night's players, over time.
+#[derive(Clone, Debug)]
+pub struct Presence {
     /// The players who have been linked, each with the time from which a missing one is offline.
-    deadlines: BTreeMap<String, Option<Instant>>,
+    deadlines: BTreeMap<String, Option<Time>>,
     /// The seated players in the latest scene, and whether each was ready.
     seats: BTreeMap<String, bool>,
 }
 
 impl Presence {
     /// Expects the `pages` that were seated before this start.
-    pub(super) fn new(pages: &BTreeSet<String>, now: Instant) -> Self {
+    pub fn new(pages: &BTreeSet<String>, now: Time) -> Self {
         let deadlines = pages.iter().map(|key| (key.clone(), Some(now + RESTART_GRACE))).collect();
         Self { deadlines, seats: BTreeMap::new() }
     }
 
     /// Returns tonight's players who are offline.
-    pub(super) fn update(
-        &mut self,
-        scene: &Scene,
-        linked: &Linked,
-        now: Instant,
-    ) -> BTreeSet<String> {
+    pub fn update(&mut self, scene: &Scene, linked: &Linked, now: Time) -> BTreeSet<String> {
         let seats = scene.table.iter().flat_map(|table| &table.seats);
         let seats = seats.filter(|(_, seat)| !seat.is_leaving);
         let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (key.clone(), seat.is_ready)).collect();
-        let is_due = |deadline: &Option<Instant>| deadline.is_some_and(|at| now >= at);
+        let is_due = |deadline: &Option<Time>| deadline.is_some_and(|at| now >= at);
         // Whoever sits down or gets ready has a way to the table.
         self.deadlines.retain(|key, at| !is_due(at) || seats.get(key) <= self.seats.get(key));
         for key in linked.keys() {
@@ -63,7 +62,9 @@ impl Presence {
 
 #[cfg(test)]
 mod tests {
-    use super::super::scene::{Seat, Table};
+    use alloc::borrow::ToOwned as _;
+
+    use super::super::{Seat, Table};
     use super::*;
 
     fn scene(anna: Seat) -> Scene {
@@ -73,7 +74,7 @@ mod tests {
 
     /// Returns the first second in which Anna is offline, given her link in each second.
     fn offline_at(pages: &[String], link: impl Fn(u64) -> Linked) -> Option<u64> {
-        let start = Instant::now();
+        let start = Time::ZERO;
         let mut presence = Presence::new(&pages.iter().cloned().collect(), start);
         (0..60).find(|second| {
             let now = start + Duration::from_secs(*second);
@@ -101,7 +102,7 @@ mod tests {
 
     #[test]
     fn player_who_acts_without_a_link_is_no_longer_offline() {
-        let start = Instant::now();
+        let start = Time::ZERO;
         let mut presence = Presence::new(&["anna".to_owned()].into(), start);
         let counts =
             [(0, false), (20, false), (21, true), (60, false)].map(|(second, is_ready)| {

@@ -1,4 +1,4 @@
-//! The notices that add to a night's plan (`protocol/docs/formats.md`, Night notices). Each is a
+//! The notices that add to a night's plan (`docs/formats.md`, Night notices). Each is a
 //! message of its own, because release 0.5.0 ignores a plan with an unknown part.
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::str::FromStr;
 
-use bitcraps_protocol::chat::TEXT_BYTES;
-
-use super::{BACK, BREAK, BREAKS_OFF, BREAKS_ON, PREFIX, Tournament};
+use super::plan::PREFIX;
+use super::{BACK, BREAK, BREAKS_OFF, BREAKS_ON, Tournament};
+use crate::chat::TEXT_BYTES;
 
 const LOBBY: &str = "[lobby] waiting until the host says that everybody is in";
 const STARTED: &str = "[lobby] everybody is in";
@@ -72,7 +72,8 @@ impl Term {
         }
     }
 
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    /// Parses a chat message of the host.
+    pub fn parse(text: &str) -> Option<Self> {
         match text {
             LOBBY | STARTED => return Some(Self::Lobby(text == LOBBY)),
             PLACES_FOR_ALL => return Some(Self::Contenders(None)),

@@ -5,36 +5,52 @@
 //! restart or a failed transaction loses none. The caller must finish one step's actions before it
 //! takes the next scene. Players are given by key.
 
-use std::collections::{BTreeSet, VecDeque};
+mod contest;
+mod error;
+mod presence;
+mod scene;
+#[cfg(test)]
+mod tests;
+mod tournament;
 
-use bitcraps_host::api::night::{
-    BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
-    RebuyLimit, Tournament, counted,
-};
-use bitcraps_host::api::{CauseCode, Code, NightSettings, NightState, RequestError};
+use alloc::collections::{BTreeSet, VecDeque};
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
-use super::contest::{Carryover, Contest, Lobby};
-use super::scene::{Scene, Seat, Table};
-use super::tournament::{self, Unseating};
+pub use self::contest::Lobby;
+use self::contest::{Carryover, Contest};
+pub use self::error::ChoiceError;
+pub use self::presence::{Linked, Presence};
+pub use self::scene::{Member, Scene, Seat, Table};
+use self::tournament::Unseating;
+use super::{
+    BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
+    RebuyLimit, Tournament,
+};
 
-pub(crate) const MAX_ROLLS: u32 = 10_000;
-pub(crate) const MAX_REBUYS: u32 = 100;
-pub(crate) const MAX_BOTS: u8 = 8;
+/// The highest goal.
+pub const MAX_ROLLS: u32 = 10_000;
+/// The highest limit on re-buys.
+pub const MAX_REBUYS: u32 = 100;
+/// The most bots at a table.
+pub const MAX_BOTS: u8 = 8;
 const MINUTE_MS: u64 = 60_000;
 /// The longest break.
-pub(super) const BREAK_MS: u64 = 15 * MINUTE_MS;
+const BREAK_MS: u64 = 15 * MINUTE_MS;
 /// The time from the start of a player's break to their next one.
-pub(super) const BREAK_INTERVAL_MS: u64 = 30 * MINUTE_MS;
+const BREAK_INTERVAL_MS: u64 = 30 * MINUTE_MS;
 /// The longest rest, which equals the table's own limit on a pause.
-pub(super) const REST_MS: u64 = 60 * MINUTE_MS;
+const REST_MS: u64 = 60 * MINUTE_MS;
 /// The number of earlier nights whose results are kept. The oldest are dropped.
 const MAX_EARLIER: usize = 100;
 
 /// The state of the host's program, all of which survives a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Director {
+pub struct Director {
     /// The options of the latest start.
     options: Settings,
     settings: Settings,
@@ -54,13 +70,17 @@ pub(crate) struct Director {
 
 /// The host's choices for a night.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Settings {
-    pub(crate) rolls: Option<u32>,
-    pub(crate) rebuys: Option<u32>,
-    pub(crate) bots: u8,
+#[non_exhaustive]
+pub struct Settings {
+    /// The number of rolls before the last hand.
+    pub rolls: Option<u32>,
+    /// The number of re-buys per player.
+    pub rebuys: Option<u32>,
+    /// The number of bots, which the driver runs.
+    pub bots: u8,
     /// The number of come-outs in each round of a tournament, which suspends the goal and the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) tournament: Option<u32>,
+    pub tournament: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +99,7 @@ struct Tonight {
     /// The player who ended a rest, for as long as they are present.
     plays_on: Option<String>,
     /// Whether breaks have been off, so that players must be told if they are on again.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
     were_breaks_off: bool,
     #[serde(skip_serializing_if = "Contest::is_default")]
     contest: Contest,
@@ -87,41 +107,63 @@ struct Tonight {
     unseating: Unseating,
 }
 
+/// The reason for a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Input {
+#[non_exhaustive]
+pub enum Input {
     /// Time has passed, or a block has arrived.
     Tick,
+    /// This player has said [`BREAK`](super::BREAK).
     BreakRequested(String),
+    /// This player has said [`BACK`](super::BACK).
     PlayRequested(String),
     /// The host has paused the table, possibly during a hold.
     HostPaused,
+    /// The host has chosen a number of rolls, or none.
     GoalChosen(Option<u32>),
+    /// The host has chosen a limit on re-buys, or none.
     RebuysChosen(Option<u32>),
+    /// The host has chosen a number of bots.
     BotsChosen(u8),
+    /// The host has chosen a tournament with this many come-outs per round, or an ordinary night.
     TournamentChosen(Option<u32>),
     /// `host` was started with `--lobby`, possibly during a night.
     LobbyChosen,
     /// The host has said that everybody is in.
     StartChosen,
+    /// The host is about to begin the next night.
     RematchChosen {
+        /// Whether everybody is topped up to the largest stack.
         equal_chips: bool,
     },
     /// The rematch has begun, or has failed to.
     RematchAttempted,
 }
 
+/// An operation of the host's account, at the game's table.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+#[non_exhaustive]
+pub enum Action {
+    /// Calls the last hand.
     CallLastHand,
+    /// Withdraws that call.
     CancelLastHand,
+    /// Pauses the table.
     Pause,
+    /// Ends the pause.
     Resume,
+    /// Declines this player's request for a re-buy.
     DeclineRebuy(String),
+    /// Grants chips.
     TopUp {
+        /// The player.
         player: String,
+        /// The chips.
         amount: u64,
     },
+    /// Frees this player's seat, by a removal and a readmission.
     Unseat(String),
+    /// Readmits this player, whose removal was only meant to free the seat.
     Readmit(String),
     /// Closes the table of a tournament that is over.
     Close,
@@ -130,8 +172,8 @@ pub(super) enum Action {
 impl Director {
     /// Applies the options of a start of `host`. In a night that continues, only changed options
     /// count, so that repeating the command keeps what the host has chosen since.
-    pub(super) fn start(&mut self, options: Settings, started_ms: u64) {
-        let before = std::mem::replace(&mut self.options, options);
+    pub fn start(&mut self, options: Settings, started_ms: u64) {
+        let before = core::mem::replace(&mut self.options, options);
         if started_ms != self.tonight.results.started_ms {
             self.settings = options;
             return;
@@ -149,11 +191,7 @@ impl Director {
     }
 
     /// Returns the actions that are due. Fails only for a choice of the host, which is ignored.
-    pub(super) fn handle(
-        &mut self,
-        scene: &Scene,
-        input: Input,
-    ) -> Result<Vec<Action>, RequestError> {
+    pub fn handle(&mut self, scene: &Scene, input: Input) -> Result<Vec<Action>, ChoiceError> {
         self.observe(scene);
         let mut actions = Vec::from_iter(self.apply(scene, input)?);
         if let Some(table) = scene.table.as_ref().filter(|table| !table.is_closing) {
@@ -171,40 +209,19 @@ impl Director {
         Ok(actions)
     }
 
-    /// Returns the state for the API. `scene` is that of the latest step.
-    pub(super) fn state(&self, scene: &Scene) -> NightState {
-        let mut settings = NightSettings::default();
-        Settings {
-            rolls: settings.rolls,
-            rebuys: settings.rebuys,
-            bots: settings.bots,
-            tournament: settings.tournament,
-        } = self.settings;
-        settings.max_bots = MAX_BOTS;
-        let plan = self.plan(scene);
-        settings.in_lobby = plan.lobby;
-        NightState {
-            settings,
-            plan,
-            results: self.tonight.results.clone(),
-            previous: self.earlier.back().cloned(),
-            season_bettors: self.season_bettors.clone(),
-            bots: self.bots.clone(),
-        }
-    }
-
     /// Returns the message about breaks, unless they have been on all night.
-    pub(super) fn breaks_notice(&self, scene: &Scene) -> Option<&'static str> {
+    pub fn breaks_notice(&self, scene: &Scene) -> Option<&'static str> {
         let notice = if scene.breaks_off { BREAKS_OFF } else { BREAKS_ON };
         self.tonight.were_breaks_off.then_some(notice)
     }
 
-    pub(super) const fn settings(&self) -> Settings {
+    /// Returns the settings of the current night or, once its table has closed, of the next.
+    pub const fn settings(&self) -> Settings {
         self.settings
     }
 
     /// Adds the results in `lost`, an earlier state that a restore lacked.
-    pub(super) fn recover(&mut self, lost: &Self) {
+    pub fn recover(&mut self, lost: &Self) {
         self.season_bettors.extend(lost.season_bettors.iter().cloned());
         for night in lost.results() {
             // A restore can reopen tonight's table, but not that of an earlier night.
@@ -230,25 +247,34 @@ impl Director {
     }
 
     /// Returns the recorded results of all nights, oldest first.
-    pub(crate) fn results(&self) -> impl Iterator<Item = &NightResults> {
+    #[doc(hidden)]
+    pub fn results(&self) -> impl DoubleEndedIterator<Item = &NightResults> {
         self.earlier.iter().chain([&self.tonight.results])
     }
 
-    pub(crate) const fn season_bettors(&self) -> &BTreeSet<String> {
+    /// Returns the keys of the host's bots, on any night.
+    pub const fn bots(&self) -> &BTreeSet<String> {
+        &self.bots
+    }
+
+    /// Returns the members who had a bet decided on any night.
+    pub const fn season_bettors(&self) -> &BTreeSet<String> {
         &self.season_bettors
     }
 
-    pub(super) const fn pages(&self) -> &BTreeSet<String> {
+    /// Returns the seated players who are on a page.
+    pub const fn pages(&self) -> &BTreeSet<String> {
         &self.pages
     }
 
-    pub(super) const fn tournament(&self) -> Option<&Tournament> {
+    /// Returns the terms and scores, if the latest night is a tournament.
+    pub const fn tournament(&self) -> Option<&Tournament> {
         self.tonight.results.tournament.as_ref()
     }
 
     /// Returns the tournament of the night in `scene`, for scoring its rolls. If a restore has
     /// undone one of them, the scores start again.
-    pub(super) fn tournament_to_score(&mut self, scene: &Scene) -> Option<&mut Tournament> {
+    pub fn tournament_to_score(&mut self, scene: &Scene) -> Option<&mut Tournament> {
         let Tonight { results, first_round, .. } = &mut self.tonight;
         let scores =
             results.tournament.as_mut().filter(|_| results.started_ms == scene.started_ms)?;
@@ -258,16 +284,18 @@ impl Director {
         Some(scores)
     }
 
-    pub(super) const fn lobby(&self) -> Lobby {
+    /// Returns the state of the latest night's lobby.
+    pub const fn lobby(&self) -> Lobby {
         self.tonight.contest.lobby
     }
 
-    pub(super) const fn is_closed(&self) -> bool {
+    /// Whether the latest night's table has closed.
+    pub const fn is_closed(&self) -> bool {
         self.tonight.results.closed.is_some()
     }
 
     /// Whether a seated player is neither on a page nor one of the host's bots.
-    pub(super) fn is_program(&self, key: &str, seat: &Seat) -> bool {
+    pub fn is_program(&self, key: &str, seat: &Seat) -> bool {
         (seat.is_page == Some(false) || !self.pages.contains(key)) && !self.bots.contains(key)
     }
 
@@ -340,14 +368,14 @@ impl Director {
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
         let contest = Contest::begin(scene, self.carryover.take());
         let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
-        let ended = std::mem::replace(&mut self.tonight, tonight).results;
+        let ended = core::mem::replace(&mut self.tonight, tonight).results;
         if ended != NightResults::default() {
             self.earlier.push_back(ended);
         }
         self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
     }
 
-    fn apply(&mut self, scene: &Scene, input: Input) -> Result<Option<Action>, RequestError> {
+    fn apply(&mut self, scene: &Scene, input: Input) -> Result<Option<Action>, ChoiceError> {
         let table = scene.table.as_ref();
         match input {
             Input::Tick => {}
@@ -374,9 +402,7 @@ impl Director {
             Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
                 if table.is_some() && self.tournament().is_some() =>
             {
-                let message = "a tournament has three rounds and no re-buys: to end it early, call \
-                               the last hand";
-                return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
+                return Err(ChoiceError::InTournament);
             }
             Input::TournamentChosen(come_outs) => {
                 check(
@@ -389,8 +415,7 @@ impl Director {
                 if table.is_some_and(has_begun)
                     && come_outs != self.tournament().map(|it| it.come_outs)
                 {
-                    let message = "this night has begun: call the last hand, and then choose";
-                    return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
+                    return Err(ChoiceError::NightHasBegun);
                 }
                 self.settings.tournament = come_outs;
             }
@@ -399,11 +424,7 @@ impl Director {
                 let first_round = self.tonight.first_round;
                 let played = table.map_or(0, |table| table.round.saturating_sub(first_round));
                 if rolls.is_some_and(|rolls| u64::from(rolls) <= played) {
-                    let message = format!(
-                        "this night has had {}: choose more, or call the last hand",
-                        counted(played, "roll")
-                    );
-                    return Err(RequestError::new(Code::Refused, CauseCode::GOAL_PASSED, message));
+                    return Err(ChoiceError::GoalPassed { played });
                 }
                 self.settings.rolls = rolls;
             }
@@ -438,19 +459,12 @@ impl Director {
         Some(Action::Pause)
     }
 
-    fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, RequestError> {
-        let refuse =
-            |cause: CauseCode, text: &str| Err(RequestError::new(Code::Refused, cause, text));
-        let Some(table) = table else {
-            return refuse(CauseCode::TABLE_CLOSED, "the table has closed: use `again`");
-        };
+    fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, ChoiceError> {
+        let table = table.ok_or(ChoiceError::TableClosed)?;
         // A restore can undo the start.
         let is_unplayed = table.round == self.tonight.first_round && self.tonight.hold.is_none();
         if table.is_paused && self.lobby() != Lobby::Waiting && !is_unplayed {
-            return refuse(
-                CauseCode::PAUSED,
-                "the night has begun: to end its pause, use `resume`",
-            );
+            return Err(ChoiceError::NotInLobby);
         }
         Ok(table.is_paused.then_some(Action::Resume))
     }
@@ -578,7 +592,8 @@ impl Director {
         rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
     }
 
-    fn plan(&self, scene: &Scene) -> NightPlan {
+    /// Returns the plan to announce. `scene` is that of the latest step.
+    pub fn plan(&self, scene: &Scene) -> NightPlan {
         let mut plan = self.tonight.contest.plan();
         let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
         plan.first_round = Some(self.tonight.first_round);
@@ -595,9 +610,9 @@ impl Director {
     }
 }
 
-fn check(what: &str, value: Option<u32>, min: u32, max: u32) -> Result<(), RequestError> {
+fn check(what: &'static str, value: Option<u32>, min: u32, max: u32) -> Result<(), ChoiceError> {
     if value.is_none_or(|value| (min..=max).contains(&value)) {
         return Ok(());
     }
-    Err(RequestError::invalid(format!("{what} must be from {min} to {max}")))
+    Err(ChoiceError::OutOfRange { what, min, max })
 }

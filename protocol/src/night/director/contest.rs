@@ -1,15 +1,14 @@
 //! The decisions that make a night a fair contest: its lobby, its equal chips, and who has bet in
 //! time for a place. Like the director's others, they follow from the [`Scene`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
 
-use bitcraps_host::api::night::{NightPlan, NightResults};
-use bitcraps_host::api::{CauseCode, Code, RequestError};
 use serde::{Deserialize, Serialize};
 
-use super::decide::Action;
-use super::scene::{Member, Scene, Table};
-use crate::cli::output::{grouped, quantity};
+use super::{Action, ChoiceError, Member, Scene, Table};
+use crate::night::{NightPlan, NightResults};
 
 /// The state of one night's contest. Players are given by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,12 +40,16 @@ pub(super) struct Carryover {
     stacks: BTreeMap<String, u64>,
 }
 
+/// The state of a night's lobby.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Lobby {
+pub enum Lobby {
+    /// The night has none.
     #[default]
     Unused,
+    /// The table is paused until the host starts the night.
     Waiting,
+    /// The host has started it.
     Over,
 }
 
@@ -75,7 +78,7 @@ impl Contest {
 
     /// Changes the level of equal chips, before the first roll.
     pub(super) fn set_level(&mut self, level: Option<u64>) {
-        if std::mem::replace(&mut self.equal_chips, level) != level {
+        if core::mem::replace(&mut self.equal_chips, level) != level {
             self.brought.clear();
         }
     }
@@ -145,12 +148,13 @@ impl Contest {
 
     /// Returns a plan with only the contest's terms.
     pub(super) fn plan(&self) -> NightPlan {
-        let mut plan = NightPlan::default();
-        plan.lobby = self.lobby == Lobby::Waiting;
-        plan.arrivals.clone_from(&self.arrivals);
-        plan.equal_chips = self.equal_chips;
-        plan.brought.clone_from(&self.brought);
-        plan
+        NightPlan {
+            lobby: self.lobby == Lobby::Waiting,
+            arrivals: self.arrivals.clone(),
+            equal_chips: self.equal_chips,
+            brought: self.brought.clone(),
+            ..NightPlan::default()
+        }
     }
 
     /// Plans a rematch after this night has closed with `results`. The level of equal chips is its
@@ -160,7 +164,7 @@ impl Contest {
         scene: &Scene,
         results: &NightResults,
         equal_chips: bool,
-    ) -> Result<Carryover, RequestError> {
+    ) -> Result<Carryover, ChoiceError> {
         let players = scene.members.iter().filter(|(_, member)| member.is_player);
         let stacks = players.map(|(key, member)| {
             let moved = self.closing.get(key).map_or(0, |before| member.surplus() - before);
@@ -173,13 +177,7 @@ impl Contest {
         if !equal_chips || cost <= scene.host_chips / 2 {
             return Ok(Carryover { level: equal_chips.then_some(level), stacks });
         }
-        let message = format!(
-            "topping everybody up to {} takes {}, which is over half of yours: play again \
-             without equal chips",
-            grouped(level),
-            quantity(cost, "chip")
-        );
-        Err(RequestError::new(Code::Refused, CauseCode::INSUFFICIENT_FUNDS, message))
+        Err(ChoiceError::TooFewChips { level, cost })
     }
 }
 

@@ -1,6 +1,5 @@
-use bitcraps_host::api::night::{Score, Tournament};
-
 use super::*;
+use crate::night::Score;
 
 impl Night {
     /// Returns a tournament with two come-outs per round, just after its start.
@@ -9,7 +8,7 @@ impl Night {
         for member in night.scene.members.values_mut() {
             (member.is_player, member.chips) = (true, 500);
         }
-        assert!(night.director.state(&night.scene).plan.lobby);
+        assert!(night.director.plan(&night.scene).lobby);
         assert_eq!(night.send(Input::StartChosen), [Action::Resume]);
         night
     }
@@ -64,8 +63,7 @@ fn table_rests_while_only_bots_are_connected() {
 #[test]
 fn broke_player_gets_each_stake_but_giving_chips_away_earns_no_more() {
     let mut night = Night::tournament();
-    let mut rich = Score::default();
-    rich.score = 500;
+    let rich = Score { score: 500, ..Score::default() };
     night.play(2).scores = [("anna".into(), Score::default()), ("ben".into(), rich)].into();
     night.member("ben").chips = 0;
     let top_up = |amount| vec![Action::TopUp { player: "anna".into(), amount }];
@@ -81,8 +79,11 @@ fn broke_player_gets_each_stake_but_giving_chips_away_earns_no_more() {
 fn terms_are_fixed_by_the_first_roll_and_the_last_come_out_closes_the_table() {
     let mut night = Night::tournament();
     night.play(5);
-    for input in [Input::TournamentChosen(None), Input::GoalChosen(Some(9))] {
-        assert_eq!(night.director.handle(&night.scene, input).unwrap_err().code, Code::Refused);
+    for (input, error) in [
+        (Input::TournamentChosen(None), ChoiceError::NightHasBegun),
+        (Input::GoalChosen(Some(9)), ChoiceError::InTournament),
+    ] {
+        assert_eq!(night.director.handle(&night.scene, input), Err(error));
     }
     night.options = Settings::default();
     night.restart();

@@ -1,4 +1,4 @@
-//! A tournament's terms and scores (`docs/reference/nights.md`, Tournaments).
+//! A tournament's terms and scores (`docs/nights.md`).
 //!
 //! The scores are a pure function of the terms and of what final blocks show: the table at each
 //! roll, and the seats that the host has freed. Balances are no input, so transfers and re-buys
@@ -13,9 +13,10 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::craps::{Bar, Bet, Dice, Moment, Player, Rules, Settlement, Table};
-use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
+
+use crate::craps::{Bar, Bet, Dice, Moment, Player, Rules, Settlement, Table};
+use crate::identity::PeerId;
 
 const ROUNDS: u32 = 3;
 /// The first stake is the starting score divided by this.

@@ -1,13 +1,14 @@
 //! The decisions that keep a tournament going: the seats of players who are offline, the stakes of
 //! those who are broke, and the close. Like the director's others, they follow from the [`Scene`].
 
-use std::collections::BTreeSet;
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+use alloc::vec::Vec;
 
-use bitcraps_host::api::night::Tournament;
 use serde::{Deserialize, Serialize};
 
-use super::decide::Action;
-use super::scene::{Scene, Table};
+use super::{Action, Scene, Table};
+use crate::night::Tournament;
 
 /// The players whose seats are being freed. That takes a removal and a readmission, and a crash
 /// between the two must not bar anybody.

@@ -1,0 +1,45 @@
+//! The reasons why the director refuses a choice of the host.
+
+use crate::night::counted;
+
+/// The reason why a choice of the host was ignored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ChoiceError {
+    /// A number is outside its range.
+    #[error("{what} must be from {min} to {max}")]
+    OutOfRange {
+        /// The name of the setting.
+        what: &'static str,
+        /// The lowest value.
+        min: u32,
+        /// The highest value.
+        max: u32,
+    },
+    /// A tournament has no goal or re-buys.
+    #[error("a tournament has three rounds and no re-buys: to end it early, call the last hand")]
+    InTournament,
+    /// The first roll has fixed the kind of night.
+    #[error("this night has begun: call the last hand, and then choose")]
+    NightHasBegun,
+    /// The goal is not above the rolls so far.
+    #[error("this night has had {}: choose more, or call the last hand", counted(*played, "roll"))]
+    GoalPassed {
+        /// The number of rolls so far.
+        played: u64,
+    },
+    /// There is no table to start.
+    #[error("the table has closed: use `again`")]
+    TableClosed,
+    /// The table is paused, but not for the lobby.
+    #[error("the night has begun: to end its pause, use `resume`")]
+    NotInLobby,
+    /// Equal chips would leave too little for a bank.
+    #[error("topping everybody up to {level} takes {cost} chips, which is over half of yours")]
+    TooFewChips {
+        /// The level of equal chips.
+        level: u64,
+        /// The sum of the top-ups.
+        cost: u64,
+    },
+}

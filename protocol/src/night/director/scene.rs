@@ -1,0 +1,175 @@
+//! The director's view of the game, and how it is read from the chain's state.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::{String, ToString as _};
+
+use crate::chain::State;
+use crate::craps;
+use crate::identity::PeerId;
+
+/// The game after one block. The driver adds what the chain does not show.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Scene {
+    /// The host's wall clock, from the driver.
+    pub now_ms: u64,
+    /// The block time at which the night started, which identifies it.
+    pub started_ms: u64,
+    /// The usual number of chips in a re-buy.
+    pub buy_in: u64,
+    /// The chips that the game's link pays; 0 without one.
+    pub link_buy_in: u64,
+    /// The balance of the host's account.
+    pub host_chips: u64,
+    /// The game's table; `None` once it has closed.
+    pub table: Option<Table>,
+    /// The game's members, by key.
+    pub members: BTreeMap<String, Member>,
+    /// The keys of the host's bots, from the driver.
+    pub bots: BTreeSet<String>,
+    /// Whether the host has turned breaks off, from the driver.
+    pub breaks_off: bool,
+    /// The players who have lost their connection to the host, from [`Presence`](super::Presence).
+    pub offline: BTreeSet<String>,
+}
+
+/// The game's table in a [`Scene`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Table {
+    /// The round of the next roll, or of the roll in progress.
+    pub round: u64,
+    /// Whether the puck is on.
+    pub has_point: bool,
+    /// Whether the table is paused.
+    pub is_paused: bool,
+    /// Whether the table closes after this hand.
+    pub is_last_hand: bool,
+    /// Whether the table closes once its bets are decided.
+    pub is_closing: bool,
+    /// Whether a roll is in progress.
+    pub is_rolling: bool,
+    /// The house rules.
+    pub rules: craps::Rules,
+    /// The keys that may not sit down.
+    pub removed: BTreeSet<String>,
+    /// The seats, by key.
+    pub seats: BTreeMap<String, Seat>,
+}
+
+/// A seat at the [`Table`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Seat {
+    /// Whether the player has left, and only waits for bets to play out.
+    pub is_leaving: bool,
+    /// Whether the table no longer waits for the player.
+    pub is_away: bool,
+    /// Whether the player agrees to the next roll.
+    pub is_ready: bool,
+    /// Whether the player has stakes up.
+    pub has_bets: bool,
+    /// The stake on the pass line, minus that on don't pass.
+    pub line: i64,
+    /// Whether the player's link to the host is a page's, from the driver; `None` without a link.
+    pub is_page: Option<bool>,
+}
+
+/// A member's figures for tonight.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Member {
+    /// Whether the member has joined, asked for chips or had a bet decided.
+    pub takes_part: bool,
+    /// Whether the member has had a bet decided. The chain does not show one that broke even.
+    pub has_bet: bool,
+    /// The buy-ins and re-buys.
+    pub bought_in: u64,
+    /// Whether the member asks for a re-buy.
+    pub wants_rebuy: bool,
+    /// Whether the member is invited, and is neither the host's account nor removed.
+    pub is_player: bool,
+    /// The balance plus the stakes on the table.
+    pub chips: u64,
+    /// The net winnings.
+    pub net: i128,
+    /// The chips from outside the game, once the driver knows them.
+    pub received: Option<u64>,
+}
+
+impl Scene {
+    /// Reads the game of `host`. Returns `None` if there is none.
+    pub fn of(state: &State, host: PeerId) -> Option<Self> {
+        let game = state.game(&host)?;
+        let table = state.table(game.table).map(|entry| &entry.table);
+        let balance = |key: &PeerId| state.account(key).unwrap_or_default().balance.0;
+        let mut stakes = BTreeMap::<PeerId, u64>::new();
+        for (player, _, stake) in table.into_iter().flat_map(craps::Table::bets) {
+            *stakes.entry(PeerId(player.0)).or_default() += stake.0;
+        }
+        let members = game.members.iter().map(|(key, member)| {
+            let is_removed = table.is_some_and(|table| table.is_removed(craps::Player(key.0)));
+            let member = Member {
+                takes_part: member.last_night == game.night || member.wants_rebuy,
+                has_bet: member.net.tonight != 0,
+                bought_in: member.bought_tonight.0,
+                wants_rebuy: member.wants_rebuy,
+                is_player: *key != host && !member.is_guest && !is_removed,
+                chips: balance(key).saturating_add(stakes.get(key).copied().unwrap_or(0)),
+                net: member.net.tonight,
+                received: None,
+            };
+            (key.to_string(), member)
+        });
+        Some(Self {
+            started_ms: game.started.as_millis(),
+            buy_in: game.buy_in.0,
+            host_chips: balance(&host),
+            link_buy_in: game.invitation.as_ref().map_or(0, |link| link.terms.buy_in.0),
+            table: table.map(Table::of),
+            members: members.collect(),
+            ..Self::default()
+        })
+    }
+}
+
+impl Table {
+    /// Returns the seat of a player who has not left.
+    pub fn seated(&self, player: &str) -> Option<&Seat> {
+        self.seats.get(player).filter(|seat| !seat.is_leaving)
+    }
+
+    fn of(table: &craps::Table) -> Self {
+        let bettors: BTreeSet<_> = table.bets().map(|(player, ..)| player).collect();
+        let seats = table.seats().iter().map(|seat| {
+            let key = PeerId(seat.player.0);
+            let seat = Seat {
+                line: crate::night::line_of(table, seat.player),
+                is_leaving: seat.leaving,
+                is_ready: seat.ready,
+                is_away: table.is_away(seat.player),
+                has_bets: bettors.contains(&seat.player),
+                is_page: None,
+            };
+            (key.to_string(), seat)
+        });
+        Self {
+            round: table.round().0,
+            has_point: table.point().is_some(),
+            is_paused: table.is_paused(),
+            is_last_hand: table.is_last_hand(),
+            is_closing: table.is_closing(),
+            is_rolling: matches!(table.phase(), craps::Phase::Rolling { .. }),
+            rules: table.rules().clone(),
+            removed: table.removed().iter().map(|player| PeerId(player.0).to_string()).collect(),
+            seats: seats.collect(),
+        }
+    }
+}
+
+impl Member {
+    /// Returns the chips apart from tonight's buy-ins and winnings.
+    pub fn surplus(&self) -> i128 {
+        i128::from(self.chips) - i128::from(self.bought_in) - self.net
+    }
+}
