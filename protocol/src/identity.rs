@@ -144,6 +144,17 @@ impl PeerId {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
     }
 
+    /// Like [`verify`](Self::verify), for a tag that the released [`Domain`] lacks.
+    pub(crate) fn verify_tagged(
+        &self,
+        tag: &[u8],
+        context: &Context,
+        bytes: &[u8],
+        signature: &Signature,
+    ) -> Result<(), SignatureError> {
+        verify_strict(&self.decompress()?, &tagged_bytes(tag, context, bytes), signature)
+    }
+
     /// The challenge of a signature by this key (RFC 8032, 5.1.7).
     fn challenge(&self, commitment: &[u8; 32], signed: &[u8]) -> Scalar {
         let hash = Sha512::new().chain_update(commitment).chain_update(self.0).chain_update(signed);
@@ -350,6 +361,11 @@ impl Keypair {
         signature
     }
 
+    /// Like [`sign`](Self::sign), for a tag that the released [`Domain`] lacks.
+    pub(crate) fn sign_tagged(&self, tag: &[u8], context: &Context, bytes: &[u8]) -> Signature {
+        Signature(self.secret.sign(&tagged_bytes(tag, context, bytes)).to_bytes())
+    }
+
     /// Like [`sign`](Self::sign), with a chosen nonce. This reveals the secret key.
     #[cfg(any(test, feature = "simulation"))]
     pub(crate) fn sign_with_nonce(
@@ -387,7 +403,10 @@ impl fmt::Debug for Keypair {
 }
 
 fn signed_bytes(domain: Domain, context: &Context, bytes: &[u8]) -> Vec<u8> {
-    let tag = domain.tag();
+    tagged_bytes(domain.tag(), context, bytes)
+}
+
+fn tagged_bytes(tag: &[u8], context: &Context, bytes: &[u8]) -> Vec<u8> {
     let mut signed = Vec::with_capacity(tag.len() + 41 + bytes.len());
     signed.extend_from_slice(tag);
     signed.push(0);

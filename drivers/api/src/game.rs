@@ -108,6 +108,10 @@ pub struct GameView {
     #[cfg(feature = "std")]
     #[serde(default)]
     pub plan: Option<crate::night::NightPlan>,
+    /// This node's verdict on tonight's scores, if it has the host's signed record of a tournament.
+    #[cfg(feature = "std")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub score_check: Option<night::Check>,
 }
 
 /// A game's group invitation.
@@ -198,6 +202,12 @@ pub struct RankView {
     /// The stakes that were due in that tournament, and that the member did not bet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed: Option<u64>,
+    /// The totals that the member threw in a roll-off, which orders equal scores under the fair terms.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roll_off: Vec<u8>,
+    /// Whether the member is banned from that tournament's table, which also sets `is_late`.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_banned: bool,
 }
 
 /// The state from which a [`GameView`] is built.
@@ -238,6 +248,7 @@ impl GameView {
                 let mut contestant = Contestant::default();
                 contestant.net = row.net;
                 contestant.score = row.score;
+                contestant.roll_off.clone_from(&row.roll_off);
                 contestant.has_bet = row.has_bet || row.on_table > 0;
                 contestant.is_barred = row.is_late || row.player == self.host;
                 contestant
@@ -313,6 +324,8 @@ impl Source<'_> {
             overall: self.standings(Period::Overall),
             #[cfg(feature = "std")]
             plan: None,
+            #[cfg(feature = "std")]
+            score_check: None,
         };
         view.rank_players();
         view
@@ -351,6 +364,8 @@ impl Source<'_> {
             received: 0,
             score: None,
             missed: None,
+            roll_off: Vec::new(),
+            is_banned: false,
         };
         StandingsView {
             players: standings.rows.iter().map(row).collect(),

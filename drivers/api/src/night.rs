@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use bitcraps_protocol::night::HostChat;
 pub use bitcraps_protocol::night::{
-    BACK, BREAK, BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan,
-    RebuyLimit, STOPPED, Score, Tournament,
+    Alarm, BACK, BREAK, BREAKS_OFF, BREAKS_ON, Change, ChangeKind, Check, Claim, Hold, HoldKind,
+    NextBreak, NightGoal, NightPlan, RebuyLimit, STOPPED, Score, Tournament,
 };
 #[doc(hidden)]
 pub use bitcraps_protocol::night::{NightResults, Term, counted, is_signal};
@@ -65,6 +65,8 @@ impl GameView {
                 let score = tournament.score(key);
                 row.score = score.map(|own| own.score);
                 row.missed = score.map(|own| own.missed);
+                row.roll_off = tournament.roll_off(key);
+                row.is_banned = tournament.banned.contains(key);
                 row.is_late = results.is_late(key);
             } else {
                 row.is_late |= results.is_late(key);

@@ -126,6 +126,19 @@ pub(super) fn decide(terms: &Terms<'_>, bet: Bet, wager: Wager, roll: Roll) -> A
     }
 }
 
+impl Rules {
+    /// Returns the outcome of a flat `bet` for these dice and the `point` before them; `None` if it
+    /// stays undecided.
+    pub(crate) fn outcome(&self, bet: Bet, point: Option<Number>, dice: Dice) -> Option<Outcome> {
+        let roll = Roll { dice, point, after: next_point(self, point, dice) };
+        let wager = Wager { stake: Chips(1), ..Wager::default() };
+        match decide(&Terms::of(bet, self, point), bet, wager, roll) {
+            After::Decided { result, .. } => Some(result),
+            After::Up(..) => None,
+        }
+    }
+}
+
 /// The point after a roll (`docs/craps.md`, "A hand").
 pub(super) fn next_point(rules: &Rules, point: Option<Number>, dice: Dice) -> Option<Number> {
     match point {

@@ -4,13 +4,15 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 /// The figures that decide one player's place.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Contestant {
     /// The net winnings.
     pub net: i128,
     /// The score in a tournament, once the player has entered.
     pub score: Option<i64>,
+    /// The player's throws in a [roll-off](super::Tournament::roll_off), which order equal scores.
+    pub roll_off: Vec<u8>,
     /// Whether the player has had a bet decided, or has stakes up.
     pub has_bet: bool,
     /// Whether the player cannot win whatever the result, like a latecomer or the bank's account.
@@ -33,12 +35,14 @@ pub struct Place {
 /// a score, the scores decide, and only players with one can win.
 pub fn rank(players: &[Contestant]) -> Vec<Place> {
     let mut order = Vec::from_iter(players.iter().enumerate());
-    order.sort_by_key(|(_, player)| Reverse(player.score));
+    order.sort_by_key(|(_, player)| Reverse((player.score, &player.roll_off)));
     let is_scored = players.iter().any(|player| player.score.is_some());
-    let result = |player: &Contestant| player.score.ok_or(player.net);
+    let is_tie = |one: &Contestant, other: &Contestant| {
+        one.score.ok_or(one.net) == other.score.ok_or(other.net) && one.roll_off == other.roll_off
+    };
     let mut places = Vec::new();
     let mut next_place = 1;
-    for tied in order.chunk_by(|(_, one), (_, other)| result(one) == result(other)) {
+    for tied in order.chunk_by(|(_, one), (_, other)| is_tie(one, other)) {
         let (rank, shared) = (places.len() as u64 + 1, next_place);
         for (index, player) in tied {
             let has_played = if is_scored { player.score.is_some() } else { player.has_bet };

@@ -44,10 +44,10 @@ impl NightResults {
     }
 
     /// Whether the player with this key cannot get a place: for betting too late or, in a
-    /// tournament, for skipping too many come-outs.
+    /// tournament, for skipping too many come-outs or being banned.
     pub fn is_late(&self, key: &str) -> bool {
         if let Some(tournament) = &self.tournament {
-            return tournament.score(key).is_some_and(|score| !tournament.has_place(score));
+            return tournament.score(key).is_some() && !tournament.position(key, false).has_place;
         }
         let is_listed = |keys: &BTreeSet<String>| keys.iter().any(|digits| key.starts_with(digits));
         self.contenders.as_ref().is_some_and(|keys| !is_listed(keys))

@@ -1,22 +1,31 @@
 //! A tournament's terms and scores (`docs/nights.md`).
 //!
-//! The scores are a pure function of the terms and of what final blocks show: the table at each
-//! roll, and the seats that the host has freed. Balances are no input, so transfers and re-buys
-//! cannot change a score.
+//! The scores are a pure function of the terms, the rolls and the host's [rulings](Ruling).
+//! Balances are no input, so transfers and re-buys cannot change a score.
 
+mod fair;
 mod notice;
+mod player;
+mod roll;
+mod rulings;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use crate::craps::{Bar, Bet, Dice, Moment, Player, Rules, Settlement, Table};
-use crate::identity::PeerId;
+pub use self::fair::fair_rules;
+pub use self::player::{Chase, Position, Standing};
+pub use self::roll::Roll;
+use self::roll::Turn;
+use self::rulings::{Admission, FreedSeat};
+pub use self::rulings::{Ruling, RulingKind};
+use crate::craps::{Dice, Rules, Table};
+use crate::wire::Hash;
 
 const ROUNDS: u32 = 3;
 /// The first stake is the starting score divided by this.
@@ -24,7 +33,7 @@ const STAKE_DIVISOR: u64 = 50;
 /// Each round's stake, in halves of the first.
 const STAKE_HALVES: [u64; ROUNDS as usize] = [2, 5, 10];
 /// The number of players that are scored: as many as a game has members and guests.
-const MAX_PLAYERS: usize = 160;
+pub(super) const MAX_PLAYERS: usize = 160;
 
 /// A night of three rounds, in which a rising stake is due at every come-out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,23 +52,28 @@ pub struct Tournament {
     pub next_roll: Option<u64>,
     /// The players who have entered, by key. Other nodes than the host's have only its first digits.
     pub scores: BTreeMap<String, Score>,
-    /// The seats that the host has freed before a come-out. Only the host's node knows them.
+    /// Whether it has the fair terms: limits on the bets, a latecomer's start that ignores the other
+    /// scores, and a roll-off between equal scores.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_fair: bool,
+    /// Whether the table has closed. A place then needs half of the come-outs that were played.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub has_ended: bool,
+    /// The keys of the players who are banned from the table, and so get no place.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub banned: BTreeSet<String>,
+    /// The hash of the scored rolls, in hexadecimal. It also decides a roll-off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rolls_hash: Option<String>,
+    /// The seats that the host has freed before a come-out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     freed: Vec<FreedSeat>,
-}
-
-/// A seat that the host has freed. That returns a line bet, which still counts for the score.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-struct FreedSeat {
-    /// The table's round of the come-out.
-    roll: u64,
-    /// The player's key.
-    player: String,
-    /// The stake on the pass line, minus that on don't pass.
-    line: i64,
-    /// Whether the come-out is decided, or the player has bet on it again.
-    is_over: bool,
+    /// The changes of who may compete, in the order of their rolls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    admissions: Vec<Admission>,
+    /// The rolls that do not count, because the host's node lacks their blocks.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    lost_rolls: BTreeSet<u64>,
 }
 
 /// One player's result in a [`Tournament`].
@@ -75,19 +89,20 @@ pub struct Score {
     pub skipped: u32,
 }
 
-/// One player's bets on one roll.
-#[derive(Clone, Copy, Default)]
-struct Turn {
-    /// The stake on the pass line, minus that on don't pass.
-    side: i128,
-    line: Bets,
-    others: Bets,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Bets {
-    stakes: u64,
-    net: i128,
+/// The terms of a [`Tournament`], which its first roll fixes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Terms {
+    /// The score with which everybody starts.
+    pub chips: u64,
+    /// The line bet that is due in each round.
+    pub stakes: [u64; 3],
+    /// The number of come-outs in each round.
+    pub come_outs: u32,
+    /// The table's round of the first roll.
+    pub first_roll: u64,
+    /// As [`Tournament::is_fair`].
+    pub is_fair: bool,
 }
 
 impl Tournament {
@@ -96,44 +111,50 @@ impl Tournament {
     /// The maximum number of come-outs in a round.
     pub const MAX_COME_OUTS: u32 = 100;
 
-    /// Returns a tournament that starts with the table's round `first_roll`. The stakes are 2, 5 and
-    /// 10 % of `chips`, as far as the house `rules` allow.
+    /// Returns a tournament that starts with the table's round `first_roll`. The first stake is 2 %
+    /// of `chips` or the table's minimum, and the others are 2½ and 5 times that, up to its maximum.
     pub fn new(chips: u64, come_outs: u32, rules: &Rules, first_roll: u64) -> Self {
         let limit = &rules.limits.line;
         let first = (chips / STAKE_DIVISOR).max(limit.min.0).max(1);
         let most = limit.max.0.min(limit.max_win.0);
         let stakes = STAKE_HALVES.map(|halves| (first.saturating_mul(halves) / 2).min(most));
-        let next_roll = Some(first_roll);
+        Self::on(Terms { chips, stakes, come_outs, first_roll, is_fair: false })
+    }
+
+    /// Returns a tournament before its first roll.
+    pub(super) const fn on(terms: Terms) -> Self {
         Self {
-            chips,
-            stakes,
-            come_outs,
+            chips: terms.chips,
+            stakes: terms.stakes,
+            come_outs: terms.come_outs,
             played: 0,
-            next_roll,
+            next_roll: Some(terms.first_roll),
             scores: BTreeMap::new(),
+            is_fair: terms.is_fair,
+            has_ended: false,
+            banned: BTreeSet::new(),
+            rolls_hash: None,
             freed: Vec::new(),
+            admissions: Vec::new(),
+            lost_rolls: BTreeSet::new(),
         }
     }
 
-    /// Notes that the host frees a player's seat before the come-out in the table's round `roll`.
-    /// `line` is the player's stake on the pass line, minus that on don't pass.
-    pub fn free_seat(&mut self, roll: u64, player: &str, line: i64) {
-        match self.freed.iter_mut().find(|it| it.roll == roll && it.player == player) {
-            Some(seat) if line != 0 => seat.line = line,
-            Some(_) => {}
-            None => {
-                self.freed.push(FreedSeat { roll, player: player.into(), line, is_over: false })
-            }
-        }
+    pub(super) const fn terms(&self, first_roll: u64) -> Terms {
+        let Self { chips, stakes, come_outs, is_fair, .. } = *self;
+        Terms { chips, stakes, come_outs, first_roll, is_fair }
     }
 
     /// Clears the scores after a restore has set the table back to `round`, so that the rolls can
     /// be scored again from `first_roll`.
     pub fn rewind(&mut self, first_roll: u64, round: u64) {
-        (self.played, self.next_roll) = (0, Some(first_roll));
+        (self.played, self.rolls_hash, self.has_ended) = (0, None, false);
         self.scores.clear();
         self.freed.retain(|seat| seat.roll <= round);
         self.freed.iter_mut().for_each(|seat| seat.is_over = false);
+        self.admissions.retain(|admission| admission.roll < round);
+        self.lost_rolls.retain(|roll| *roll < round);
+        self.advance_to(first_roll);
     }
 
     /// Settles the roll in progress at `table` with `dice`, and scores it. A receipt proves both.
@@ -143,27 +164,36 @@ impl Tournament {
     ///
     /// If no roll is in progress.
     pub fn settle(&mut self, table: &mut Table, dice: Dice) {
-        let mut turns = turns(table);
-        let settlement = table.settle(dice, Moment::default());
+        self.add_roll(&Roll::settle(table, dice));
+    }
+
+    /// Scores the next roll, unless the last come-out is decided.
+    pub fn add_roll(&mut self, roll: &Roll) {
         if self.is_over() {
             return;
         }
-        for bet in &settlement.resolved {
-            turns.entry(bet.player).or_default().group(bet.bet).net +=
-                bet.net(table.rules(), settlement.point_before);
-        }
-        // The owner's account holds the bank.
-        turns.remove(&table.owner());
-        let is_come_out = settlement.point_before.is_none();
-        let turns = turns
-            .into_iter()
-            .filter(|(_, turn)| is_come_out || (turn.line.net, turn.others.net) != (0, 0));
-        let turns = turns.map(|(player, turn)| (PeerId(player.0).to_string(), turn));
-        let mut turns = turns.collect();
-        self.add_freed_seats(&mut turns, &settlement, table.rules().bar);
-        self.score_roll(&turns, is_come_out);
-        self.played += u32::from(settlement.point_after.is_none());
-        self.next_roll = Some(table.round().0);
+        let mut turns = roll.turns.clone();
+        self.add_freed_seats(&mut turns, roll);
+        turns.retain(|key, _| !self.is_excluded(key));
+        self.score_roll(&turns, roll.is_come_out);
+        self.played += u32::from(roll.ends_come_out);
+        let hash = Hash::of("bitcraps 2026 night rolls", &(self.rolls_hash(), roll.id));
+        self.rolls_hash = Some(hash.to_string());
+        self.advance_to(roll.round.saturating_add(1));
+    }
+
+    /// Returns the hash of the scored rolls; zero before the first.
+    pub(super) fn rolls_hash(&self) -> Hash {
+        self.rolls_hash.as_ref().and_then(|digits| digits.parse().ok()).unwrap_or_default()
+    }
+
+    /// Takes over the results that the host has signed, without checking them.
+    pub(super) fn assume(&mut self, record: &super::Record) {
+        (self.played, self.next_roll) = (record.played, Some(record.next_roll));
+        self.scores = record.scores.iter().map(|(key, score)| (key.to_string(), *score)).collect();
+        self.rolls_hash = Some(record.rolls_hash.to_string());
+        // The record does not say whether the latest come-out is decided.
+        self.freed.iter_mut().for_each(|seat| seat.is_over = seat.roll < record.next_roll);
     }
 
     /// Returns the number of come-outs in all rounds.
@@ -200,19 +230,26 @@ impl Tournament {
         self.scores.iter().find(|(digits, _)| key.starts_with(*digits)).map(|(_, score)| *score)
     }
 
-    /// Returns the chips that a player can have on the table with winnings that count in full.
+    /// Returns the chips that a player can have on the table at a come-out, with winnings that
+    /// count in full. [`position`](Self::position) also covers a point.
     pub fn limit(&self, key: &str) -> u64 {
-        self.score(key).unwrap_or_else(|| self.entry(self.played)).limit(self.stake())
+        self.position(key, false).limit
     }
 
     /// Whether a player with this result has played enough for a place.
     pub const fn has_place(&self, score: Score) -> bool {
-        score.skipped <= self.length() / 2
+        let come_outs = if self.has_ended { self.played } else { self.length() };
+        score.skipped <= come_outs / 2
     }
 
     /// Returns the rules as three sentences.
     pub fn rules(&self) -> [String; 3] {
         let [first, second, third] = self.stakes;
+        let last = if self.is_fair {
+            "A stake that you skip counts as lost, bets are limited, and a roll-off breaks a tie."
+        } else {
+            "A stake that you skip counts as lost."
+        };
         [
             format!(
                 "Everybody starts with {}, and the top score after three rounds wins.",
@@ -222,32 +259,8 @@ impl Tournament {
                 "Bet the stake on Pass or Don't pass at every come-out: {first}, then {second}, \
                  then {third}."
             ),
-            "A stake that you skip counts as lost.".into(),
+            last.into(),
         ]
-    }
-
-    /// Plays the returned line bets as if they were up. Charging them as missed would punish a
-    /// locked phone, and waiving them would let a leader avoid the risk.
-    fn add_freed_seats(&mut self, turns: &mut BTreeMap<String, Turn>, roll: &Settlement, bar: Bar) {
-        for seat in self.freed.iter_mut().filter(|it| !it.is_over && it.roll <= roll.round.0) {
-            let turn = turns.entry(seat.player.clone()).or_default();
-            seat.is_over = turn.line.stakes > 0 || roll.point_after.is_none();
-            if turn.line.stakes > 0 {
-                continue;
-            }
-            turn.side = seat.line.into();
-            turn.line.stakes = seat.line.unsigned_abs();
-            turn.line.net = match (roll.point_before, roll.dice.total(), bar) {
-                _ if roll.point_after.is_some() => 0,
-                (None, 2, Bar::Two) | (None, 3, Bar::Three) | (None, 12, Bar::Twelve)
-                    if turn.side < 0 =>
-                {
-                    0
-                }
-                (None, 2 | 3 | 12, _) | (Some(_), 7, _) => -turn.side,
-                _ => turn.side,
-            };
-        }
     }
 
     fn score_roll(&mut self, turns: &BTreeMap<String, Turn>, is_come_out: bool) {
@@ -273,13 +286,15 @@ impl Tournament {
         }
     }
 
-    /// Returns the start of a player who has `skipped` the first come-outs. It is no better than
-    /// last place, so that nobody escapes their losses with a new key.
+    /// Returns the start of a player who has `skipped` the first come-outs.
     fn entry(&self, skipped: u32) -> Score {
         let missed = self.stakes_through(skipped);
         let mut entry = Score { score: 0, missed, skipped };
         entry.add(i128::from(self.chips) - i128::from(missed));
-        entry.score = self.scores.values().map(|it| it.score).fold(entry.score, i64::min);
+        // Nobody may escape their losses with a new key. The fair terms let the host refuse it.
+        if !self.is_fair {
+            entry.score = self.scores.values().map(|other| other.score).fold(entry.score, i64::min);
+        }
         entry
     }
 }
@@ -294,37 +309,4 @@ impl Score {
         let sum = i128::from(self.score) + chips;
         self.score = i64::try_from(sum).unwrap_or(if sum < 0 { i64::MIN } else { i64::MAX });
     }
-}
-
-impl Turn {
-    const fn group(&mut self, bet: Bet) -> &mut Bets {
-        if matches!(bet, Bet::Pass | Bet::DontPass) { &mut self.line } else { &mut self.others }
-    }
-}
-
-impl Bets {
-    /// Returns the part of `net` that counts. Chips above the `limit` can lose, but not win.
-    fn counted(self, limit: u64) -> i128 {
-        if self.net > 0 && self.stakes > limit {
-            self.net.saturating_mul(limit.into()) / i128::from(self.stakes)
-        } else {
-            self.net
-        }
-    }
-}
-
-/// Returns the stakes of everybody who has a seat.
-fn turns(table: &Table) -> BTreeMap<Player, Turn> {
-    let seats = table.seats().iter().map(|seat| (seat.player, Turn::default()));
-    let mut turns: BTreeMap<_, _> = seats.collect();
-    for (player, bet, stake) in table.bets() {
-        let turn = turns.entry(player).or_default();
-        turn.group(bet).stakes += stake.0;
-        if bet == Bet::Pass {
-            turn.side += i128::from(stake.0);
-        } else if bet == Bet::DontPass {
-            turn.side -= i128::from(stake.0);
-        }
-    }
-    turns
 }

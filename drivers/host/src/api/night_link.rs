@@ -69,6 +69,12 @@ pub enum NightRequest {
         /// for an ordinary night.
         come_outs: Option<u32>,
     },
+    /// Like `set_tournament`, with the fair terms. They need a table with limits, so a night that
+    /// has had no roll is replaced by a new one.
+    SetFairTournament {
+        /// The number of come-outs in each of the three rounds, usually 8 and at most 100.
+        come_outs: u32,
+    },
 }
 
 /// The settings of the current night or, once its table has closed, of the next one.
@@ -89,6 +95,9 @@ pub struct NightSettings {
     pub in_lobby: bool,
     /// The number of come-outs in each round of a tournament; `None` for an ordinary night.
     pub tournament: Option<u32>,
+    /// Whether that tournament has the fair terms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_fair: bool,
 }
 
 /// Everything that the program publishes. Players are given by key.

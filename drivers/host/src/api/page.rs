@@ -84,30 +84,70 @@ pub(super) enum KeyRequest {
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum HostTool {
-    Admit { player: String },
-    Decline { player: String },
-    Rebuy { player: String },
-    Give { player: String },
-    Skip { player: String },
-    Remove { player: String },
-    Readmit { player: String },
-    Mute { player: String },
-    Unmute { player: String },
-    Forget { player: String },
+    Admit {
+        player: String,
+    },
+    Decline {
+        player: String,
+    },
+    Rebuy {
+        player: String,
+    },
+    Give {
+        player: String,
+    },
+    Skip {
+        player: String,
+    },
+    Remove {
+        player: String,
+    },
+    Readmit {
+        player: String,
+    },
+    Mute {
+        player: String,
+    },
+    Unmute {
+        player: String,
+    },
+    Forget {
+        player: String,
+    },
     Pause {},
     Resume {},
     LastHand {},
     CancelLastHand {},
     Revoke {},
-    Renew { new_link: bool },
-    ReturnKey { player: String, code: String },
-    SetGoal { rolls: Option<u32> },
-    SetRebuys { limit: Option<u32> },
-    SetBots { count: u8 },
-    SetTournament { come_outs: Option<u32> },
+    Renew {
+        new_link: bool,
+    },
+    ReturnKey {
+        player: String,
+        code: String,
+    },
+    SetGoal {
+        rolls: Option<u32>,
+    },
+    SetRebuys {
+        limit: Option<u32>,
+    },
+    SetBots {
+        count: u8,
+    },
+    SetTournament {
+        come_outs: Option<u32>,
+    },
+    /// Chooses a tournament with the fair terms.
+    SetFairTournament {
+        come_outs: u32,
+    },
     PlayAgain {},
     Start {},
-    Rematch { lobby: bool, equal_chips: bool },
+    Rematch {
+        lobby: bool,
+        equal_chips: bool,
+    },
     TakeName {},
 }
 
@@ -173,6 +213,9 @@ impl HostTool {
             Self::SetRebuys { limit } => Some(NightRequest::SetRebuys { limit }),
             Self::SetBots { count } => Some(NightRequest::SetBots { count }),
             Self::SetTournament { come_outs } => Some(NightRequest::SetTournament { come_outs }),
+            Self::SetFairTournament { come_outs } => {
+                Some(NightRequest::SetFairTournament { come_outs })
+            }
             Self::PlayAgain {} => Some(NightRequest::PlayAgain {}),
             Self::Start {} => Some(NightRequest::Start {}),
             Self::Rematch { lobby, equal_chips } => {

@@ -250,6 +250,10 @@ impl Handle {
         &self.metrics
     }
 
+    pub(super) fn shared(&self) -> &Shared {
+        &self.inbox
+    }
+
     pub(crate) fn phase(&self) -> &Phase {
         &self.inbox.phase
     }
@@ -329,7 +333,7 @@ impl Handle {
         }
     }
 
-    fn request(&self, input: Input) {
+    pub(super) fn request(&self, input: Input) {
         drop(self.inbox.request(input));
     }
 }

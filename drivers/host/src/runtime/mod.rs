@@ -23,6 +23,7 @@ mod models;
 #[doc(hidden)]
 pub mod old_branch;
 mod pending_writes;
+pub(crate) mod records;
 mod run;
 mod services;
 mod state_file;

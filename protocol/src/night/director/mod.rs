@@ -9,6 +9,7 @@ mod contest;
 mod error;
 mod presence;
 mod scene;
+mod scoring;
 #[cfg(test)]
 mod tests;
 mod tournament;
@@ -25,7 +26,8 @@ use self::contest::{Carryover, Contest};
 pub use self::error::ChoiceError;
 pub use self::presence::{Linked, Presence};
 pub use self::scene::{Member, Scene, Seat, Table};
-use self::tournament::Unseating;
+use self::scoring::Recording;
+use self::tournament::{Approval, Unseating};
 use super::{
     BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
     RebuyLimit, Tournament,
@@ -44,8 +46,6 @@ const BREAK_MS: u64 = 15 * MINUTE_MS;
 const BREAK_INTERVAL_MS: u64 = 30 * MINUTE_MS;
 /// The longest rest, which equals the table's own limit on a pause.
 const REST_MS: u64 = 60 * MINUTE_MS;
-/// The number of earlier nights whose results are kept. The oldest are dropped.
-const MAX_EARLIER: usize = 100;
 
 /// The state of the host's program, all of which survives a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +66,14 @@ pub struct Director {
     /// The chips for a rematch that is being started.
     #[serde(skip_serializing_if = "Option::is_none")]
     carryover: Option<Carryover>,
+    /// The rest of the last earlier night's record, which a crash may have kept from being signed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    previous: Option<Recording>,
+    #[serde(skip_serializing_if = "Approval::is_unused")]
+    approval: Approval,
+    /// Whether the record has yet to note this start of the program.
+    #[serde(skip)]
+    is_restarted: bool,
 }
 
 /// The host's choices for a night.
@@ -81,6 +89,9 @@ pub struct Settings {
     /// The number of come-outs in each round of a tournament, which suspends the goal and the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tournament: Option<u32>,
+    /// Whether that tournament has the [fair terms](Tournament::is_fair).
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_fair: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +116,8 @@ struct Tonight {
     contest: Contest,
     #[serde(skip_serializing_if = "Unseating::is_empty")]
     unseating: Unseating,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recording: Option<Recording>,
 }
 
 /// The reason for a step.
@@ -127,6 +140,11 @@ pub enum Input {
     BotsChosen(u8),
     /// The host has chosen a tournament with this many come-outs per round, or an ordinary night.
     TournamentChosen(Option<u32>),
+    /// The host has chosen a tournament with the fair terms. The table should have
+    /// [`fair_rules`](super::fair_rules).
+    FairTournamentChosen(u32),
+    /// The host has chosen whether the link needs approval, so the director leaves it as it is.
+    ApprovalChosen,
     /// `host` was started with `--lobby`, possibly during a night.
     LobbyChosen,
     /// The host has said that everybody is in.
@@ -167,6 +185,8 @@ pub enum Action {
     Readmit(String),
     /// Closes the table of a tournament that is over.
     Close,
+    /// Renews the game's link, with or without the host's approval of each new player.
+    RequireApproval(bool),
 }
 
 impl Director {
@@ -174,6 +194,7 @@ impl Director {
     /// count, so that repeating the command keeps what the host has chosen since.
     pub fn start(&mut self, options: Settings, started_ms: u64) {
         let before = core::mem::replace(&mut self.options, options);
+        self.is_restarted = true;
         if started_ms != self.tonight.results.started_ms {
             self.settings = options;
             return;
@@ -185,6 +206,9 @@ impl Director {
         self.settings.rebuys = changed(options.rebuys, before.rebuys).or(self.settings.rebuys);
         self.settings.tournament =
             changed(options.tournament, before.tournament).or(self.settings.tournament);
+        if options.is_fair != before.is_fair && options.tournament.is_some() {
+            self.settings.is_fair = options.is_fair;
+        }
         if options.bots != before.bots {
             self.settings.bots = options.bots;
         }
@@ -192,7 +216,10 @@ impl Director {
 
     /// Returns the actions that are due. Fails only for a choice of the host, which is ignored.
     pub fn handle(&mut self, scene: &Scene, input: Input) -> Result<Vec<Action>, ChoiceError> {
+        self.note_restart(scene);
         self.observe(scene);
+        // The record must not change without its revision, even if the choice is refused.
+        self.revise();
         let mut actions = Vec::from_iter(self.apply(scene, input)?);
         if let Some(table) = scene.table.as_ref().filter(|table| !table.is_closing) {
             actions.extend(self.prepare_tournament(scene, table));
@@ -201,6 +228,10 @@ impl Director {
             // Chips are paid before the table resumes.
             actions = [self.follow_contest(scene, table), actions].concat();
         }
+        let is_running = scene.table.is_some() && self.lobby() != Lobby::Waiting;
+        let wants_approval = is_running && self.tournament().is_some_and(|own| own.is_fair);
+        actions.extend(self.approval.follow(scene, wants_approval));
+        self.revise();
         let plan = self.plan(scene);
         let refused = scene.members.iter().filter(|(key, member)| {
             member.wants_rebuy && !plan.allows_rebuy(key, member.bought_in, scene.buy_in)
@@ -243,7 +274,6 @@ impl Director {
                 self.earlier.insert(index, night.clone());
             }
         }
-        self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
     }
 
     /// Returns the recorded results of all nights, oldest first.
@@ -270,18 +300,6 @@ impl Director {
     /// Returns the terms and scores, if the latest night is a tournament.
     pub const fn tournament(&self) -> Option<&Tournament> {
         self.tonight.results.tournament.as_ref()
-    }
-
-    /// Returns the tournament of the night in `scene`, for scoring its rolls. If a restore has
-    /// undone one of them, the scores start again.
-    pub fn tournament_to_score(&mut self, scene: &Scene) -> Option<&mut Tournament> {
-        let Tonight { results, first_round, .. } = &mut self.tonight;
-        let scores =
-            results.tournament.as_mut().filter(|_| results.started_ms == scene.started_ms)?;
-        if let Some(table) = scene.table.as_ref().filter(|it| scores.next_roll > Some(it.round)) {
-            scores.rewind(*first_round, table.round);
-        }
-        Some(scores)
     }
 
     /// Returns the state of the latest night's lobby.
@@ -326,14 +344,9 @@ impl Director {
             self.tonight.hold = None;
             return;
         };
-        if let Some(tournament) = &mut results.tournament {
-            // Anybody can sit down, but only invited members compete. A removal may be brief.
-            tournament.scores.retain(|key, _| {
-                scene.members.get(key).is_some_and(|it| it.is_player || table.removed.contains(key))
-            });
-        }
         // A restore from a backup can reopen the table.
         results.closed = None;
+        self.follow_members(scene, table);
         let is_page = |(key, seat): &(&String, &Seat)| {
             seat.is_page == Some(true) || self.pages.contains(*key)
         };
@@ -368,11 +381,13 @@ impl Director {
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
         let contest = Contest::begin(scene, self.carryover.take());
         let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
-        let ended = core::mem::replace(&mut self.tonight, tonight).results;
+        self.abandon_tournament();
+        let Tonight { results: ended, recording, .. } =
+            core::mem::replace(&mut self.tonight, tonight);
+        self.previous = recording;
         if ended != NightResults::default() {
             self.earlier.push_back(ended);
         }
-        self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
     }
 
     fn apply(&mut self, scene: &Scene, input: Input) -> Result<Option<Action>, ChoiceError> {
@@ -390,6 +405,8 @@ impl Director {
                 let tonight = &mut self.tonight;
                 if let Some(hold) = &tonight.hold
                     && table.is_some_and(|table| table.seated(&player).is_some())
+                    // One guest must not play a tournament while the others are offline.
+                    && (hold.kind == HoldKind::Break || tonight.results.tournament.is_none())
                 {
                     tonight.is_hold_over = true;
                     if hold.kind == HoldKind::Rest {
@@ -405,20 +422,12 @@ impl Director {
                 return Err(ChoiceError::InTournament);
             }
             Input::TournamentChosen(come_outs) => {
-                check(
-                    "the number of come-outs in a round",
-                    come_outs,
-                    1,
-                    Tournament::MAX_COME_OUTS,
-                )?;
-                let has_begun = |it: &Table| it.round != self.tonight.first_round || it.is_rolling;
-                if table.is_some_and(has_begun)
-                    && come_outs != self.tournament().map(|it| it.come_outs)
-                {
-                    return Err(ChoiceError::NightHasBegun);
-                }
-                self.settings.tournament = come_outs;
+                self.choose_tournament(table, come_outs, false)?
             }
+            Input::FairTournamentChosen(come_outs) => {
+                self.choose_tournament(table, Some(come_outs), true)?;
+            }
+            Input::ApprovalChosen => self.approval.leave_to_host(),
             Input::GoalChosen(rolls) => {
                 check("the goal", rolls, 1, MAX_ROLLS)?;
                 let first_round = self.tonight.first_round;
@@ -447,6 +456,27 @@ impl Director {
             Input::RematchAttempted => self.carryover = None,
         }
         Ok(None)
+    }
+
+    fn choose_tournament(
+        &mut self,
+        table: Option<&Table>,
+        come_outs: Option<u32>,
+        is_fair: bool,
+    ) -> Result<(), ChoiceError> {
+        check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
+        let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
+        if table.is_some_and(has_begun) && !self.has_tournament(come_outs, is_fair) {
+            return Err(ChoiceError::NightHasBegun);
+        }
+        (self.settings.tournament, self.settings.is_fair) = (come_outs, is_fair);
+        Ok(())
+    }
+
+    /// Whether the night is a tournament of this kind or, without `come_outs`, an ordinary one.
+    fn has_tournament(&self, come_outs: Option<u32>, is_fair: bool) -> bool {
+        self.tournament().map(|own| (own.come_outs, own.is_fair))
+            == come_outs.map(|come_outs| (come_outs, is_fair))
     }
 
     /// Gives a night a lobby, unless it has had one or a roll.
@@ -486,22 +516,24 @@ impl Director {
 
     /// Applies the choice of a tournament until the first roll, which fixes its terms.
     fn prepare_tournament(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let Tonight { results, contest, first_round, .. } = &mut self.tonight;
-        let is_applied =
-            results.tournament.as_ref().map(|it| it.come_outs) == self.settings.tournament;
-        if is_applied || table.round != *first_round || table.is_rolling {
+        let Settings { tournament: come_outs, is_fair, .. } = self.settings;
+        let has_begun = table.round != self.tonight.first_round || table.is_rolling;
+        if has_begun || self.has_tournament(come_outs, is_fair) {
             return None;
         }
-        let chips = scene.buy_in.max(scene.link_buy_in);
-        let create = |come_outs| Tournament::new(chips, come_outs, &table.rules, table.round);
-        results.tournament = self.settings.tournament.map(create);
-        contest.set_level(self.settings.tournament.map(|_| chips));
+        let chips = scene.starting_score();
+        let create = if is_fair { Tournament::fair } else { Tournament::new };
+        self.tonight.results.tournament =
+            come_outs.map(|come_outs| create(chips, come_outs, &table.rules, table.round));
+        self.tonight.contest.set_level(come_outs.map(|_| chips));
+        self.record_terms(scene);
         self.open_lobby(table)
     }
 
     fn follow_contest(&mut self, scene: &Scene, table: &Table) -> Vec<Action> {
         let goal = self.goal();
-        let Tonight { contest, results, called_in, unseating, .. } = &mut self.tonight;
+        let Tonight { contest, results, called_in, unseating, is_rest_waived, .. } =
+            &mut self.tonight;
         if let Some(scores) = &mut results.tournament {
             if scores.is_over() {
                 return vec![Action::Close];
@@ -510,7 +542,12 @@ impl Director {
             if payments.is_empty() {
                 payments = tournament::stakes(scores, scene, table);
             }
-            return [payments, unseating.follow(scores, scene, table)].concat();
+            // The table is about to rest, and their seats can wait for them.
+            let keeps_seats = tournament::is_everybody_offline(scene, table)
+                || tournament::is_majority_offline(scores, scene, table)
+                    && !*is_rest_waived
+                    && !table.is_last_hand;
+            return [payments, unseating.follow(scores, scene, table, keeps_seats)].concat();
         }
         contest.is_cut_short |=
             called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
@@ -550,7 +587,7 @@ impl Director {
     fn follow_hold(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
         let now_ms = scene.now_ms;
         let is_deserted = match self.tournament() {
-            Some(_) => tournament::is_everybody_offline(scene, table),
+            Some(scores) => tournament::is_majority_offline(scores, scene, table),
             None => self.is_deserted(table),
         };
         let tonight = &mut self.tonight;

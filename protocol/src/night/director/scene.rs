@@ -6,6 +6,7 @@ use alloc::string::{String, ToString as _};
 use crate::chain::State;
 use crate::craps;
 use crate::identity::PeerId;
+use crate::time::BlockTime;
 
 /// The game after one block. The driver adds what the chain does not show.
 #[derive(Clone, Debug, Default)]
@@ -15,6 +16,12 @@ pub struct Scene {
     pub now_ms: u64,
     /// The block time at which the night started, which identifies it.
     pub started_ms: u64,
+    /// The night's number.
+    pub night: u32,
+    /// The id of the night's table, which may have closed.
+    pub table_id: u32,
+    /// Whether the game's link needs the host's approval; `None` if it admits nobody.
+    pub link_needs_approval: Option<bool>,
     /// The usual number of chips in a re-buy.
     pub buy_in: u64,
     /// The chips that the game's link pays; 0 without one.
@@ -98,8 +105,9 @@ pub struct Member {
 }
 
 impl Scene {
-    /// Reads the game of `host`. Returns `None` if there is none.
-    pub fn of(state: &State, host: PeerId) -> Option<Self> {
+    /// Reads the game of `host` from the state after the block of this `time`. Returns `None` if
+    /// there is none.
+    pub fn of(state: &State, time: BlockTime, host: PeerId) -> Option<Self> {
         let game = state.game(&host)?;
         let table = state.table(game.table).map(|entry| &entry.table);
         let balance = |key: &PeerId| state.account(key).unwrap_or_default().balance.0;
@@ -121,7 +129,13 @@ impl Scene {
             };
             (key.to_string(), member)
         });
+        let open_link = game.invitation.as_ref().filter(|link| {
+            !link.is_revoked && time < link.terms.expires && link.taken < link.terms.places
+        });
         Some(Self {
+            night: game.night,
+            table_id: game.table.0,
+            link_needs_approval: open_link.map(|link| link.terms.needs_approval),
             started_ms: game.started.as_millis(),
             buy_in: game.buy_in.0,
             host_chips: balance(&host),
@@ -130,6 +144,17 @@ impl Scene {
             members: members.collect(),
             ..Self::default()
         })
+    }
+
+    /// Returns the score with which a tournament would start.
+    pub fn starting_score(&self) -> u64 {
+        self.buy_in.max(self.link_buy_in)
+    }
+
+    /// Anybody can sit down, but only invited members compete. A removal may be brief.
+    pub(super) fn may_compete(&self, key: &str) -> bool {
+        let is_removed = self.table.as_ref().is_some_and(|table| table.removed.contains(key));
+        self.members.get(key).is_some_and(|member| member.is_player || is_removed)
     }
 }
 

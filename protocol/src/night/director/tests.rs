@@ -98,6 +98,7 @@ impl Night {
             Action::Close => self.scene.table = None,
             Action::Unseat(player) => self.table().seats.retain(|key, _| key != player),
             Action::Readmit(player) => self.table().removed.retain(|key| key != player),
+            Action::RequireApproval(is_needed) => self.scene.link_needs_approval = Some(*is_needed),
             Action::Pause => self.table().is_paused = true,
             Action::Resume => self.table().is_paused = false,
             Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,

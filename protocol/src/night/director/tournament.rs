@@ -20,16 +20,21 @@ impl Unseating {
         self.0.is_empty()
     }
 
-    /// Frees the seats of the players who are offline, if somebody waits for them.
+    pub(super) fn contains(&self, key: &str) -> bool {
+        self.0.contains(key)
+    }
+
+    /// Frees the seats of the players who are offline, unless the table `keeps_seats`.
     pub(super) fn follow(
         &mut self,
         tournament: &mut Tournament,
         scene: &Scene,
         table: &Table,
+        keeps_seats: bool,
     ) -> Vec<Action> {
         self.0.retain(|key| table.removed.contains(key));
         let mut actions: Vec<_> = self.0.iter().cloned().map(Action::Readmit).collect();
-        if !table.is_paused && !table.is_rolling && !is_everybody_offline(scene, table) {
+        if !table.is_paused && !table.is_rolling && !keeps_seats {
             for key in people(scene, table).filter(|key| scene.offline.contains(*key)) {
                 if !table.has_point {
                     tournament.free_seat(table.round, key, table.seats[key].line);
@@ -40,6 +45,61 @@ impl Unseating {
         }
         actions
     }
+}
+
+/// The approval of new players that the fair terms need between the start and the close.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Approval {
+    /// The link is as the host has chosen.
+    #[default]
+    Unused,
+    /// The director has asked for approval, and the link does not show it yet.
+    Requested,
+    /// The link needs approval because of the director, which lifts it afterwards.
+    Imposed,
+    /// The host has chosen during the tournament, which holds until it ends.
+    Overruled,
+}
+
+impl Approval {
+    pub(super) fn is_unused(&self) -> bool {
+        *self == Self::Unused
+    }
+
+    pub(super) const fn leave_to_host(&mut self) {
+        *self = Self::Overruled;
+    }
+
+    pub(super) const fn follow(&mut self, scene: &Scene, is_wanted: bool) -> Option<Action> {
+        // Renewing a link that admits nobody would open it again.
+        let Some(is_needed) = scene.link_needs_approval else { return None };
+        match (*self, is_wanted, is_needed) {
+            (Self::Unused | Self::Requested, true, false) => {
+                *self = Self::Requested;
+                return Some(Action::RequireApproval(true));
+            }
+            (Self::Requested | Self::Imposed, false, true) => {
+                return Some(Action::RequireApproval(false));
+            }
+            (Self::Requested, true, true) => *self = Self::Imposed,
+            // The host has renewed the link without it.
+            (Self::Imposed, true, false) => *self = Self::Overruled,
+            (_, false, _) => *self = Self::Unused,
+            (Self::Unused | Self::Imposed, true, true) | (Self::Overruled, true, _) => {}
+        }
+        None
+    }
+}
+
+/// Whether over half of the people who compete are offline, or all who are seated.
+pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
+    let entered = tournament.scores.keys().filter(|key| !scene.bots.contains(*key));
+    let mut entrants = BTreeSet::from_iter(entered.chain(people(scene, table)));
+    // Strangers must not be able to stop the table, or to keep it going.
+    entrants.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
+    let offline = entrants.iter().filter(|key| scene.offline.contains(**key)).count();
+    2 * offline > entrants.len() || is_everybody_offline(scene, table)
 }
 
 /// Whether people are seated, and none of them is connected.

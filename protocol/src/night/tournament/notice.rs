@@ -3,10 +3,9 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::cmp::Reverse;
 
 use super::super::term::{parse_key, parse_number};
-use super::{Score, Tournament};
+use super::{Score, Standing, Terms, Tournament};
 use crate::chat::TEXT_BYTES;
 
 const PREFIX: &str = "[places] tournament of ";
@@ -20,10 +19,13 @@ impl Tournament {
         let mut notice = format!(
             "{PREFIX}{chips}, stakes {first} {second} {third}, rounds of {come_outs}, played {played}"
         );
-        let mut best = Vec::from_iter(&self.scores);
-        best.sort_by_key(|(_, score)| Reverse((self.has_place(**score), score.score)));
+        let best = self.standings();
         let digits = if best.len() <= LONG_KEY_PLAYERS { 16 } else { 8 };
-        for (key, Score { score, missed, skipped }) in best {
+        for Standing { key, result: Score { score, missed, mut skipped }, .. } in best {
+            // The message has no other way to say that a player gets no place.
+            if self.banned.contains(&key) {
+                skipped = self.length();
+            }
             let part = format!("; {key:.digits$} {score} {missed} {skipped}");
             if notice.len() + part.len() > TEXT_BYTES {
                 break;
@@ -39,14 +41,18 @@ impl Tournament {
         let (stakes, rest) = rest.split_once(", rounds of ")?;
         let (come_outs, played) = rest.split_once(", played ")?;
         let stakes: Vec<_> = stakes.split(' ').map(parse_number).collect::<Option<_>>()?;
-        Some(Self {
+        let terms = Terms {
             chips: parse_number(chips)?,
             stakes: stakes.try_into().ok()?,
             come_outs: parse_number(come_outs).filter(|count| *count > 0)?,
+            first_roll: 0,
+            is_fair: false,
+        };
+        Some(Self {
             played: parse_number(played)?,
             next_roll: None,
-            freed: Vec::new(),
             scores: parts.map(parse_score).collect::<Option<_>>()?,
+            ..Self::on(terms)
         })
     }
 }

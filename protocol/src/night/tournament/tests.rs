@@ -1,7 +1,8 @@
 use std::println;
 
 use super::*;
-use crate::craps::{Chips, RollTicket};
+use crate::craps::{Bet, Chips, Moment, Player, RollTicket};
+use crate::identity::PeerId;
 use crate::rng::Rng;
 
 const BANK: u8 = 9;

@@ -9,6 +9,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::nights::NightMessage;
 use super::packet::PACKET_BYTES;
 use crate::block::Height;
 use crate::light::BlockLeaves;
@@ -21,9 +22,12 @@ const TAG: u8 = 126;
 const CAPABILITIES: u16 = 0;
 const ASK_LEAVES: u16 = 1;
 const LEAVES: u16 = 2;
+const NIGHT: u16 = 3;
 
 /// The capability of responding to [`Extension::AskLeaves`].
 pub(crate) const BLOCK_LEAVES: &str = "block-leaves";
+/// The capability of responding to [`NightMessage::Ask`].
+pub(crate) const NIGHT_RECORDS: &str = "night-records";
 
 const MAX_NAMES: usize = 64;
 const NAME_BYTES: usize = 32;
@@ -47,6 +51,8 @@ pub(crate) enum Extension {
     AskLeaves(Height),
     /// The response. It has no page if the sender cannot prove the first block.
     Leaves { from: Height, page: Option<Box<BlockLeaves>> },
+    /// A message about a night's records.
+    Night(NightMessage),
     /// A message of a later release.
     Unknown { kind: u16, body: Bytes },
 }
@@ -63,6 +69,7 @@ impl Extension {
             Self::Capabilities(names) => (CAPABILITIES, encode_exact(names)),
             Self::AskLeaves(from) => (ASK_LEAVES, encode_exact(from)),
             Self::Leaves { from, page } => (LEAVES, encode_exact(&(from, page))),
+            Self::Night(message) => (NIGHT, encode_exact(message)),
             Self::Unknown { kind, body } => (*kind, body.clone()),
         };
         encode_exact(&(TAG, kind, body))
@@ -76,6 +83,7 @@ impl Extension {
             (TAG, LEAVES, body) => {
                 decode(&body, PACKET_BYTES).map(|(from, page)| Self::Leaves { from, page })
             }
+            (TAG, NIGHT, body) => decode(&body, PACKET_BYTES).map(Self::Night),
             (TAG, kind, body) => Ok(Self::Unknown { kind, body }),
             _ => Err(DecodeError::Undecodable),
         }

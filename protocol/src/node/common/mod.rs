@@ -5,6 +5,7 @@ pub(super) mod compact;
 pub(super) mod extension;
 pub(super) mod mesh_io;
 pub(super) mod newcomer;
+pub(super) mod nights;
 pub(super) mod output;
 pub(super) mod packet;
 pub(super) mod sealing;

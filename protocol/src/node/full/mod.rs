@@ -12,6 +12,7 @@ mod diagnostics;
 mod dice;
 pub(super) mod epochs;
 mod events;
+mod nights;
 pub(super) mod offload;
 mod outputs;
 pub(super) mod pending;
@@ -28,6 +29,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::common::chat::Messenger;
+use super::common::nights::Nights;
 use super::common::signer::{Signer, nonce_gap};
 #[cfg(feature = "simulation")]
 use super::simulated::{self, Variant as _};
@@ -127,6 +129,7 @@ pub struct Node {
     pub(super) privacy: Privacy,
     circuits: Circuits,
     messenger: Messenger,
+    nights: Nights,
     offload: Offload,
     pub(super) gossip: Option<Gossip>,
     pub(super) actions: Actions,
@@ -212,6 +215,7 @@ impl Node {
             privacy: Privacy::new(keyring, network, rng.fork("keyring"), work, now),
             circuits: Circuits::new(signer.peer(), work),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
+            nights: Nights::new(network, signer.peer()),
             signer,
             offload: Offload::default(),
             gossip: None,

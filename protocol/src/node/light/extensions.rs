@@ -42,6 +42,7 @@ impl LightNode {
             Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
             Ok(Extension::Leaves { from, page }) => self.on_leaves(link, from, page.as_deref()),
             Ok(Extension::AskLeaves(_)) => self.penalise(link, Fault::Unsolicited),
+            Ok(Extension::Night(message)) => self.on_night_message(link, message),
             Ok(Extension::Unknown { .. }) => {}
             Err(malformed) => self.penalise(link, malformed.into()),
         }
@@ -66,6 +67,7 @@ impl LightNode {
             peer.capabilities.set(names);
             let serves_leaves = peer.capabilities.has(BLOCK_LEAVES) == Some(true);
             self.outbox.on_capability(self.now, link, serves_leaves);
+            self.ask_for_nights();
         }
     }
 

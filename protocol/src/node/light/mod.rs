@@ -5,6 +5,7 @@
 
 mod chat;
 mod extensions;
+mod nights;
 mod outbox;
 mod queries;
 mod receive;
@@ -20,6 +21,7 @@ use bytes::Bytes;
 use super::common::chat::Messenger;
 use super::common::extension::{BLOCK_LEAVES, Extension};
 use super::common::mesh_io::mesh_input;
+use super::common::nights::Nights;
 use super::common::output::{LightEvent, LightOutput, QueryError, RequestId, SubmissionId};
 use super::common::packet::{Packet, Traits};
 use super::common::sealing::{Scope, replay_epochs, seal};
@@ -129,6 +131,7 @@ pub struct LightNode {
     pub(super) outbox: Outbox,
     messenger: Messenger,
     mutes: chat::Mutes,
+    nights: Nights,
     /// The last wall clock reading, and when it was taken.
     clock: Option<(BlockTime, Time)>,
     halted: Option<Halt>,
@@ -188,6 +191,7 @@ impl LightNode {
             directory: None,
             outbox: Outbox::new(signer.clone(), gap, now),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
+            nights: Nights::new(context.network, signer.peer()),
             signer,
             mutes: chat::Mutes::default(),
             clock: None,

@@ -37,6 +37,7 @@ impl LightNode {
                 self.remove_peer(link);
                 self.subscriber.remove_peer(link);
                 self.outbox.link_down(link);
+                self.nights.remove_link(link);
                 self.messenger.handle(self.now, direct::Input::LinkDown { link });
                 if !self.mesh.is_linked(peer) {
                     self.notify(Notice::PeerDown { peer });

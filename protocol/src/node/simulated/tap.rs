@@ -164,6 +164,7 @@ kinds!(CONTENT_KINDS, content_kind(Content) {
     "Capabilities" => Content::Extension(ExtensionMessage(Extension::Capabilities(_))),
     "AskLeaves" => Content::Extension(ExtensionMessage(Extension::AskLeaves(_))),
     "Leaves" => Content::Extension(ExtensionMessage(Extension::Leaves { .. })),
+    "Night" => Content::Extension(ExtensionMessage(Extension::Night(_))),
     "UnknownExtension" => Content::Extension(ExtensionMessage(Extension::Unknown { .. })),
     else Content::Mesh(mesh) => mesh.kind(),
     else Content::Packet(packet) => packet_kind(packet),

@@ -26,7 +26,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let mut setup = script.setup(1);
     setup.config.mesh.allowance.work = WORK;
     let full = &mut start(setup, &[])?;
-    responds(full, &["block-leaves", "directory", "slices", "subscriptions"], rng)
+    responds(full, &["block-leaves", "directory", "night-records", "slices", "subscriptions"], rng)
         .context("a full node")?;
     probes(full, Node::probe_capability, rng).context("a full node")?;
     let link = full.join(rng)?;

@@ -27,6 +27,7 @@ use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
 use crate::runtime::listeners::Listeners;
 use crate::runtime::pending_writes::PendingWrites;
+use crate::runtime::records::RecordCall;
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
 pub(crate) use held::HeldFrames;
@@ -162,6 +163,8 @@ pub(crate) struct Shared {
     pub(crate) refused: Mutex<Option<(CommandId, bitcraps_api::Effect)>>,
     /// The arguments of [`LightNode::note_absent`] for queued submissions, for the same reason.
     pub(crate) absent: Mutex<BTreeMap<CommandId, Height>>,
+    /// The changes to the night records that wait for a tick.
+    pub(super) record_calls: Mutex<Vec<RecordCall>>,
 }
 
 #[derive(Default)]

@@ -11,6 +11,7 @@ use super::Loop;
 use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
 use crate::runtime::host::Exit;
 use crate::runtime::inbox::{Input, LightReply, LinkUp, ProofReply, Reply};
+use crate::runtime::records;
 use crate::sys::sync::lock;
 
 /// The maximum number of observers. Further ones are dropped.
@@ -77,8 +78,11 @@ impl Loop {
             | Event::WallClock { .. }
             | Event::Discovered { .. }
             | Event::Reachable { .. }
-            | Event::SnapshotWanted
-            | Event::Tick => true,
+            | Event::SnapshotWanted => true,
+            Event::Tick => {
+                records::run_calls(&self.shared, &mut self.machine, self.clock.now());
+                true
+            }
         };
         if let (true, Event::Received { frame, .. }) = (is_relevant, &event) {
             self.metrics.counted.received(frame.len());

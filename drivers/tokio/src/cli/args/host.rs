@@ -15,7 +15,7 @@ use super::words::{any_chips, chips};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
-  bitcraps host friday --buy-in 500 --tournament    # three rounds, and a winner in 20 minutes
+  bitcraps host friday --buy-in 500 --fair          # three rounds, and a winner in 20 minutes
   bitcraps host --approve --private --bots 2 --min 5 --as anna
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run
@@ -70,6 +70,9 @@ pub(crate) struct Host {
     #[arg(default_missing_value = "8")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
     pub(crate) tournament: Option<u32>,
+    /// Play a tournament with bet limits, your approval of latecomers, and a tie-break
+    #[arg(long)]
+    pub(crate) fair: bool,
     /// End the night with the hand in which this many rolls are reached
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ROLLS)))]
@@ -103,6 +106,13 @@ pub(crate) struct Host {
     /// The options on the command line, in their order.
     #[arg(skip)]
     pub(crate) typed: Vec<HostOption>,
+}
+
+impl Host {
+    /// Returns the number of come-outs in each round, if the night is a tournament.
+    pub(crate) fn come_outs(&self) -> Option<u32> {
+        self.tournament.or(self.fair.then_some(Tournament::COME_OUTS))
+    }
 }
 
 /// Returns the options of `host` that `matches` has from the command line.

@@ -135,7 +135,8 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             options.rolls = host.rolls;
             options.rebuys = host.rebuys;
             options.bots = host.bots;
-            options.tournament = host.tournament;
+            options.tournament = host.come_outs();
+            options.is_fair = host.fair;
             let breaks_off = !config.breaks.value;
             let driver =
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)

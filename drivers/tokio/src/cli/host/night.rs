@@ -120,7 +120,7 @@ impl Night {
                 .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
             let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
             // A table closes a day after its last roll, which could be during the lobby.
-            let has_lobby = host.lobby || host.tournament.is_some();
+            let has_lobby = host.lobby || host.come_outs().is_some();
             let may_reuse = keeps_rules.is_some() && !has_lobby;
             let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;

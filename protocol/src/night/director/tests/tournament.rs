@@ -1,4 +1,5 @@
 use super::*;
+use crate::chain::TableId;
 use crate::night::Score;
 
 impl Night {
@@ -17,7 +18,7 @@ impl Night {
     fn play(&mut self, come_outs: u32) -> &mut Tournament {
         self.table().round += 1;
         let round = self.table().round;
-        let tournament = self.director.tournament_to_score(&self.scene).unwrap();
+        let tournament = self.director.tonight.results.tournament.as_mut().unwrap();
         (tournament.played, tournament.next_roll) = (come_outs, Some(round));
         tournament
     }
@@ -108,9 +109,9 @@ fn only_invited_members_have_a_score_and_a_new_link_changes_no_terms() {
 #[test]
 fn restore_that_undoes_a_roll_starts_the_scores_again() {
     let mut night = Night::tournament();
-    let fresh = night.director.tournament().cloned();
     night.play(1);
     night.play(2);
     night.table().round -= 1;
-    assert_eq!(night.director.tournament_to_score(&night.scene).cloned(), fresh);
+    assert_eq!(night.director.wanted_roll(&night.scene), Some((TableId(0), FIRST_ROUND)));
+    assert_eq!(night.director.tournament().unwrap().played, 0);
 }

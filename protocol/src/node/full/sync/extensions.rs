@@ -2,14 +2,14 @@
 
 use crate::event::{Fault, LinkId};
 use crate::mesh::{Lane, Work};
-use crate::node::common::extension::{BLOCK_LEAVES, Extension, Names, base_cost};
+use crate::node::common::extension::{BLOCK_LEAVES, Extension, NIGHT_RECORDS, Names, base_cost};
 use crate::node::common::packet::CAPABILITY_PROBE;
 use crate::node::full::Node;
 use crate::time::Time;
 
 /// The capabilities that a full node lists on a link, and on a circuit.
-const ON_LINKS: &[&str] = &[BLOCK_LEAVES, "directory", "slices", "subscriptions"];
-const ON_CIRCUITS: &[&str] = &["slices"];
+const ON_LINKS: &[&str] = &[BLOCK_LEAVES, "directory", NIGHT_RECORDS, "slices", "subscriptions"];
+const ON_CIRCUITS: &[&str] = &[NIGHT_RECORDS, "slices"];
 
 impl Node {
     /// Returns whether the peer at a link or circuit has a capability. If that is not known yet,
@@ -54,6 +54,7 @@ impl Node {
             Ok(Extension::AskLeaves(_) | Extension::Leaves { .. }) => {
                 self.penalise(link, Fault::Unsolicited);
             }
+            Ok(Extension::Night(message)) => self.on_night_message(link, message),
             Ok(Extension::Unknown { .. }) => {}
             Err(malformed) => self.penalise(link, malformed.into()),
         }
@@ -62,10 +63,12 @@ impl Node {
     pub(super) fn on_capabilities(&mut self, link: LinkId, names: Names) {
         if let Some(known) = self.sync.capabilities.get_mut(&link) {
             known.set(names);
+            self.ask_for_nights();
         }
     }
 
     pub(crate) fn forget_capabilities(&mut self, link: LinkId) {
         self.sync.capabilities.remove(&link);
+        self.nights.remove_link(link);
     }
 }

@@ -16,12 +16,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
 use bitcraps_host::api::{
-    CauseCode, Code, NightRequest, NightSettings, NightState, OperationRequest,
+    CauseCode, Code, GroupRenewal, NightRequest, NightSettings, NightState, OperationRequest,
     PendingNightRequest, RequestError,
 };
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chat::{LINES, Room};
 use bitcraps_protocol::event::Notice;
+use bitcraps_protocol::night::Record;
 use bitcraps_protocol::night::director::{
     Action, ChoiceError, Director, Input, Lobby, MAX_BOTS, Presence, Scene, Settings,
 };
@@ -73,6 +74,7 @@ pub(super) struct Driver<'a> {
     /// The state in the file.
     stored: Director,
     has_storage_failed: bool,
+    has_approval_failed: bool,
     table: u32,
     bans: Bans,
     bots: watch::Sender<Wanted>,
@@ -82,8 +84,8 @@ pub(super) struct Driver<'a> {
     /// For the lobby, equal chips, the contenders, received chips and who is offline.
     term_announcers: [Announcer; 5],
     scores_announcer: Announcer,
-    /// The closed table whose rolls have all been scored.
-    scored_table: Option<u32>,
+    /// The records that the node has signed last.
+    published: Vec<Record>,
     /// The time since which the table has been due to close.
     close_due_at: Option<Instant>,
     presence: Presence,
@@ -129,6 +131,7 @@ impl<'a> Driver<'a> {
             director,
             stored,
             has_storage_failed: false,
+            has_approval_failed: false,
             table: 0,
             bans: Bans::default(),
             bots: watch::Sender::default(),
@@ -149,7 +152,7 @@ impl<'a> Driver<'a> {
             ],
             scores_announcer: Announcer::new(Term::Tournament(None).notice())
                 .throttled(SCORES_INTERVAL),
-            scored_table: None,
+            published: Vec::new(),
             close_due_at: None,
             received: Tracker::default(),
             is_lobby_logged: false,
@@ -224,6 +227,7 @@ impl<'a> Driver<'a> {
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
             NightRequest::SetTournament { come_outs } => Input::TournamentChosen(come_outs),
+            NightRequest::SetFairTournament { come_outs } => Input::FairTournamentChosen(come_outs),
             NightRequest::PlayAgain {} => return self.play_again(false, false).await,
             NightRequest::Rematch { lobby, equal_chips } => {
                 return self.play_again(lobby, equal_chips).await;
@@ -269,6 +273,7 @@ impl<'a> Driver<'a> {
         let actions = self.director.handle(&scene, input).map_err(refusal)?;
         // Before the actions, so that a pause always has its reason, also after a crash.
         self.store().await;
+        scorer::publish(self.running.handle(), &self.director, &mut self.published);
         let state = self.state(&scene);
         link.publish(state.clone());
         match (std::mem::replace(&mut self.is_lobby_logged, state.plan.lobby), state.plan.lobby) {
@@ -297,6 +302,7 @@ impl<'a> Driver<'a> {
         settings.rebuys = chosen.rebuys;
         settings.bots = chosen.bots;
         settings.tournament = chosen.tournament;
+        settings.is_fair = chosen.is_fair && chosen.tournament.is_some();
         settings.max_bots = MAX_BOTS;
         settings.in_lobby = plan.lobby;
         let mut results = self.director.results().rev().cloned();
@@ -319,7 +325,8 @@ impl<'a> Driver<'a> {
         let linked = scene::linked(handle, in_tournament);
         scene.offline =
             self.presence.update(&scene, &linked, Time::ZERO + self.started_at.elapsed());
-        self.score(&scene).await;
+        scorer::recover(handle, &self.client, &mut self.director, &scene).await;
+        scorer::catch_up(&self.client, &mut self.director, &scene).await;
         let host = self.running.address().peer.to_string();
         let players = scene.members.iter().filter(|(key, _)| **key != host);
         let surpluses = players.map(|(key, member)| (key.clone(), member.surplus())).collect();
@@ -340,17 +347,6 @@ impl<'a> Driver<'a> {
             member.received = self.received.received(key);
         }
         Some(scene)
-    }
-
-    async fn score(&mut self, scene: &Scene) {
-        let round = scene.table.as_ref().map(|table| table.round);
-        if self.scored_table != Some(self.table)
-            && let Some(tournament) = self.director.tournament_to_score(scene)
-            && scorer::catch_up(&self.client, tournament, self.table, round).await
-            && round.is_none()
-        {
-            self.scored_table = Some(self.table);
-        }
     }
 
     async fn store(&mut self) {
@@ -416,6 +412,20 @@ impl<'a> Driver<'a> {
         }
     }
 
+    async fn require_approval(&mut self, is_needed: bool) {
+        let mut renewal = GroupRenewal::default();
+        renewal.needs_approval = Some(is_needed);
+        match self.client.renew_group(&renewal).await {
+            Ok(_) if is_needed => aside("From now on, new players need your approval."),
+            Ok(_) => aside("New players no longer need your approval."),
+            // The next step tries again.
+            Err(error) if !std::mem::replace(&mut self.has_approval_failed, true) => {
+                aside(&format!("warning: cannot change whether the link needs approval: {error}"));
+            }
+            Err(_) => {}
+        }
+    }
+
     fn announcers(&mut self) -> impl Iterator<Item = &mut Announcer> {
         self.term_announcers.iter_mut().chain([
             &mut self.plan_announcer,
@@ -446,6 +456,7 @@ impl<'a> Driver<'a> {
                 return;
             }
             Action::Readmit(player) => OperationRequest::Readmit { table, player },
+            Action::RequireApproval(is_needed) => return self.require_approval(is_needed).await,
             Action::Close => {
                 let scores = Term::Tournament(self.director.tournament().cloned()).notice();
                 let waited = self.close_due_at.get_or_insert_with(Instant::now).elapsed();

@@ -8,6 +8,7 @@ use bitcraps_protocol::chain::State;
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::{Linked, Scene};
+use bitcraps_protocol::time::BlockTime;
 use tokio::sync::oneshot;
 
 /// The keys that are barred from a table or its chat, which a rematch keeps.
@@ -34,7 +35,7 @@ pub(super) async fn read(handle: &Handle, bots: BTreeSet<String>) -> Option<Read
     let (reply, reading) = oneshot::channel();
     handle.query(move |node| {
         // Sending fails only if the program is stopping.
-        let _ = reply.send(of_state(node.state(), node.address().peer));
+        let _ = reply.send(of_state(node.state(), node.header().time, node.address().peer));
     });
     let mut reading = reading.await.ok()??;
     let scene = &mut reading.scene;
@@ -52,10 +53,10 @@ pub(super) fn linked(handle: &Handle, in_tournament: bool) -> Linked {
     handle.status().peers.iter().map(|it| (it.peer.to_string(), age(it.link))).collect()
 }
 
-fn of_state(state: &State, host: PeerId) -> Option<Reading> {
+fn of_state(state: &State, time: BlockTime, host: PeerId) -> Option<Reading> {
     let id = state.game(&host)?.table;
     let keys = |players: &[Player]| players.iter().map(|it| PeerId(it.0).to_string()).collect();
     let table = state.table(id).map(|entry| &entry.table);
     let bans = table.map(|it| Bans { removed: keys(it.removed()), muted: keys(it.muted()) });
-    Some(Reading { scene: Scene::of(state, host)?, table: id.0, bans })
+    Some(Reading { scene: Scene::of(state, time, host)?, table: id.0, bans })
 }

@@ -1,0 +1,62 @@
+//! Changes to a node's night records, which run on its thread. The released [`Input`] has no
+//! variant for them, so they wait beside the inbox, and a tick has them run.
+
+use bitcraps_protocol::event::Event;
+use bitcraps_protocol::night::{Dossier, NightId, Record};
+use bitcraps_protocol::time::Time;
+
+use super::Handle;
+use super::inbox::{Input, Shared};
+use super::machine::Machine;
+use crate::sys::sync::lock;
+
+/// A call that changes the node's night records.
+pub(crate) enum RecordCall {
+    Follow(NightId),
+    Add(Box<Dossier>),
+    Publish(Box<Record>),
+}
+
+impl Handle {
+    /// Has the node sign a record of its own game, and send it to the guests.
+    #[doc(hidden)]
+    pub fn publish_night_record(&self, record: Record) {
+        self.call_records([RecordCall::Publish(Box::new(record))]);
+    }
+
+    /// Later queries see the effect of these calls.
+    pub(crate) fn call_records(&self, calls: impl IntoIterator<Item = RecordCall>) {
+        if !self.has_stopped() {
+            lock(&self.shared().record_calls).extend(calls);
+            self.request(Input::Event(Event::Tick));
+        }
+    }
+}
+
+/// Runs the calls that wait. Their actions are performed with those of the tick.
+pub(super) fn run_calls(shared: &Shared, machine: &mut Machine, now: Time) {
+    let calls = std::mem::take(&mut *lock(&shared.record_calls));
+    for call in calls {
+        let result = match (call, &mut *machine) {
+            (RecordCall::Follow(night), Machine::Full(node)) => {
+                node.follow_night(now, night);
+                Ok(())
+            }
+            (RecordCall::Follow(night), Machine::Light(node)) => {
+                node.follow_night(now, night);
+                Ok(())
+            }
+            (RecordCall::Add(dossier), Machine::Full(node)) => {
+                node.add_night_records(now, &dossier)
+            }
+            (RecordCall::Add(dossier), Machine::Light(node)) => node.add_night_records(&dossier),
+            (RecordCall::Publish(record), Machine::Full(node)) => {
+                node.publish_night_record(now, *record)
+            }
+            (RecordCall::Publish(_), Machine::Light(_)) | (_, Machine::Relay(_)) => Ok(()),
+        };
+        if result.is_err() {
+            tracing::warn!("a night's stored record has an invalid signature, and is ignored");
+        }
+    }
+}

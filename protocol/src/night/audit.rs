@@ -1,0 +1,290 @@
+//! A guest's check of a tournament: it scores verified receipts itself, and compares the result
+//! with the host's record. It does no I/O.
+//!
+//! The driver passes on each new [`Dossier`] and the table's round, and fetches the receipts that
+//! [`Audit::wanted_roll`] names. The audit may run ahead of the record, so the scores go on while the
+//! host is away.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Alarm, Check, Claim, Dossier, Record, Roll, RulingKind, SeatWitness, Stage, Tournament,
+};
+
+/// The most rolls that are scored. The longest tournament has about a tenth as many.
+const MAX_ROLLS: usize = 10_000;
+
+/// The scores to show, and the verdict on them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// The terms and scores: this node's own if [`Check::is_computed`], and else the host's.
+    pub tournament: Tournament,
+    /// The verdict.
+    pub check: Check,
+}
+
+/// The check of one night.
+#[derive(Clone, Debug)]
+pub struct Audit {
+    dossier: Dossier,
+    /// The verified rolls, by round.
+    rolls: BTreeMap<u64, Roll>,
+    /// The result of scoring `rolls` under the latest record.
+    own: Tournament,
+    comparison: Comparison,
+    /// The differences in the latest comparison that was possible.
+    differences: Vec<Alarm>,
+    /// The table's round; `None` once it has closed.
+    round: Option<u64>,
+    /// Whether the closed table has had no roll after ours.
+    has_all_rolls: bool,
+    /// Whether the rolls were fetched again because they did not match the latest record.
+    has_refetched: bool,
+}
+
+/// The relation between the latest record's rolls and ours.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Comparison {
+    /// We lack some of them.
+    Pending,
+    Same,
+    /// One side has rolls that a restore has undone.
+    Different,
+}
+
+impl Audit {
+    /// Starts the check of a verified dossier. `round` is as in [`Self::set_round`].
+    pub fn new(dossier: Dossier, round: Option<u64>) -> Self {
+        let mut audit = Self {
+            own: dossier.latest().before_first_roll(),
+            dossier,
+            rolls: BTreeMap::new(),
+            comparison: Comparison::Pending,
+            differences: Vec::new(),
+            round,
+            has_all_rolls: false,
+            has_refetched: false,
+        };
+        audit.score_again();
+        audit
+    }
+
+    /// Keeps the rolls even if they do not match the record, because they have only one source.
+    pub(super) const fn without_refetch(mut self) -> Self {
+        self.has_refetched = true;
+        self
+    }
+
+    /// Returns the records that are being checked.
+    pub const fn dossier(&self) -> &Dossier {
+        &self.dossier
+    }
+
+    /// Replaces the dossier with a later one of the same night.
+    pub fn set_dossier(&mut self, dossier: &Dossier) {
+        if *dossier == self.dossier {
+            return;
+        }
+        let (before, now) = (self.dossier.latest(), dossier.latest());
+        if before.table != now.table {
+            self.rolls.clear();
+        }
+        // A restore may have replaced the rolls from a new restart on.
+        let restarts = now.restarts.iter().filter(|restart| !before.restarts.contains(restart));
+        if let Some(first) = restarts.map(|restart| restart.roll).min() {
+            self.rolls.split_off(&first);
+            self.has_refetched = false;
+        }
+        self.dossier = dossier.clone();
+        self.has_all_rolls = false;
+        self.score_again();
+    }
+
+    /// Notes the round of the record's table; `None` once it has closed, or another night has begun.
+    pub fn set_round(&mut self, round: Option<u64>) {
+        self.has_all_rolls &= round == self.round;
+        self.round = round;
+        // A restore has undone these.
+        if round.is_some_and(|round| !self.rolls.split_off(&round).is_empty()) {
+            self.score_again();
+        }
+    }
+
+    /// Returns the round whose receipt is needed next, at the record's table.
+    pub fn wanted_roll(&self) -> Option<u64> {
+        let next = self.own.next_roll?;
+        let is_done = self.own.is_over() || self.has_all_rolls || self.rolls.len() >= MAX_ROLLS;
+        let may_exist = self.round.is_none_or(|round| next < round);
+        (!is_done && may_exist && self.counts(next)).then_some(next)
+    }
+
+    /// Adds the wanted roll, from a verified receipt. Any other is ignored.
+    pub fn add_roll(&mut self, roll: Roll) {
+        if self.wanted_roll() != Some(roll.round) {
+            return;
+        }
+        self.own.add_roll(&roll);
+        self.rolls.insert(roll.round, roll);
+        self.compare();
+        self.refetch_if_different();
+    }
+
+    /// Notes that the wanted roll was not found. If it should exist, it stays wanted, and the driver
+    /// tries again later.
+    pub fn note_missing_roll(&mut self) {
+        self.has_all_rolls = self.round.is_none() && self.comparison != Comparison::Pending;
+    }
+
+    /// Whether the latest record's rolls are all verified, and are those that the host has scored.
+    pub fn has_same_rolls(&self) -> bool {
+        self.comparison == Comparison::Same
+    }
+
+    /// Returns the scores and the verdict; `None` if the host has cancelled the tournament. A
+    /// `witness` checks the claims about its own seat.
+    pub fn report(&self, witness: Option<&SeatWitness>) -> Option<Report> {
+        let record = self.dossier.latest();
+        let conflict = self.dossier.conflict();
+        if record.stage == Stage::Cancelled && conflict.is_none() {
+            return None;
+        }
+        let mut alarms = Vec::from_iter(conflict.map(|change| Alarm::Conflict { change }));
+        alarms.extend(self.differences.iter().cloned());
+        let mut claims = self.rulings(witness, &mut alarms);
+        let is_up_to_date =
+            self.own.is_over() || self.own.next_roll >= self.round.or(Some(u64::MAX));
+        let is_computed =
+            self.comparison != Comparison::Pending || is_up_to_date || !self.differences.is_empty();
+        let mut tournament = if is_computed { self.own.clone() } else { record.as_signed() };
+        tournament.has_ended = record.is_final() || self.has_all_rolls;
+        claims.extend(self.doubts(&tournament, alarms.is_empty()));
+        let is_final = record.is_final()
+            && self.has_same_rolls()
+            && self.own.next_roll == Some(record.next_roll)
+            && self.wanted_roll().is_none();
+        let rolls = self.rolls.len() as u64;
+        Some(Report { tournament, check: Check { is_computed, rolls, is_final, alarms, claims } })
+    }
+
+    /// Lists the rulings that affect a score, and adds the witness's objections to `alarms`.
+    fn rulings(&self, witness: Option<&SeatWitness>, alarms: &mut Vec<Alarm>) -> Vec<Claim> {
+        let record = self.dossier.latest();
+        let mut claims = Vec::new();
+        for ruling in record.rulings.iter() {
+            let roll = ruling.roll;
+            match ruling.kind {
+                RulingKind::FreedSeat { player, line } => {
+                    let key = player.to_string();
+                    if self.rolls.get(&roll).is_some_and(|roll| roll.has_line_bet(&key)) {
+                        continue;
+                    }
+                    // Until then, the host may correct it, and a restore may have undone it.
+                    if roll < record.next_roll && self.has_same_rolls() {
+                        alarms.extend(witness.and_then(|own| own.objection(player, roll, line)));
+                    }
+                    if line != 0 {
+                        claims.push(Claim::FreedSeat { roll, player: key, line });
+                    }
+                }
+                RulingKind::Excluded(player) => {
+                    claims.push(Claim::Excluded { roll, player: player.to_string() });
+                }
+                RulingKind::Included(_) => {}
+                RulingKind::LostRoll => claims.push(Claim::LostRoll { roll }),
+            }
+        }
+        claims.extend(record.banned.iter().map(|key| Claim::Banned { player: key.to_string() }));
+        claims
+    }
+
+    /// Lists what is unproved about the end and the record as a whole.
+    fn doubts(&self, shown: &Tournament, has_no_alarm: bool) -> Vec<Claim> {
+        let record = self.dossier.latest();
+        let mut claims = Vec::new();
+        let has_closed = self.rolls.values().any(|roll| roll.ends_last_hand);
+        if record.is_final() && !shown.is_over() && !has_closed {
+            claims.push(Claim::EarlyEnd { played: shown.played });
+        }
+        if record.is_final() && self.own.next_roll > Some(record.next_roll) {
+            claims.push(Claim::UnsignedRolls { roll: record.next_roll });
+        }
+        if self.comparison == Comparison::Different {
+            claims.push(Claim::OtherRolls);
+        }
+        let change = self.dossier.superseded().and_then(|earlier| record.change_from(earlier));
+        if has_no_alarm || change != self.dossier.conflict() {
+            claims.extend(change.map(|change| Claim::Changed { change }));
+        }
+        claims
+    }
+
+    /// Whether a roll belongs to the tournament. The next night may have kept the table.
+    fn counts(&self, roll: u64) -> bool {
+        let record = self.dossier.latest();
+        match record.stage {
+            Stage::Running | Stage::Ended => true,
+            Stage::Abandoned => roll < record.next_roll,
+            Stage::Cancelled => self.dossier.conflict().is_some(),
+        }
+    }
+
+    /// Scores the known rolls under the latest record, and drops those that do not count.
+    fn score_again(&mut self) {
+        self.own = self.dossier.latest().before_first_roll();
+        self.comparison = Comparison::Pending;
+        self.compare();
+        let mut known = core::mem::take(&mut self.rolls);
+        while let Some(roll) = self.own.next_roll.and_then(|next| known.remove(&next))
+            && !self.own.is_over()
+            && self.counts(roll.round)
+        {
+            self.own.add_roll(&roll);
+            self.rolls.insert(roll.round, roll);
+            self.compare();
+        }
+        self.refetch_if_different();
+    }
+
+    /// Compares our scores with the host's, once we have scored the same number of rolls.
+    fn compare(&mut self) {
+        let record = self.dossier.latest();
+        let has_arrived = self.own.next_roll >= Some(record.next_roll) || self.own.is_over();
+        if self.comparison != Comparison::Pending || !has_arrived {
+            return;
+        }
+        if self.own.rolls_hash() == record.rolls_hash {
+            self.comparison = Comparison::Same;
+            self.differences = differences(record, &self.own);
+        } else {
+            self.comparison = Comparison::Different;
+        }
+    }
+
+    /// Our own rolls may be the undone ones, if we have missed a restore.
+    fn refetch_if_different(&mut self) {
+        if self.comparison == Comparison::Different && !self.has_refetched {
+            self.has_refetched = true;
+            self.rolls.clear();
+            self.score_again();
+        }
+    }
+}
+
+fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {
+    let signed = record.as_signed().scores;
+    let players = BTreeSet::from_iter(signed.keys().chain(own.scores.keys()));
+    let wrong = players.into_iter().filter_map(|player| {
+        let (signed, computed) = (signed.get(player).copied(), own.scores.get(player).copied());
+        (signed != computed).then(|| Alarm::WrongScore { player: player.clone(), signed, computed })
+    });
+    let mut alarms = Vec::from_iter(wrong);
+    if record.played != own.played {
+        alarms.push(Alarm::WrongCount { signed: record.played, computed: own.played });
+    }
+    alarms
+}

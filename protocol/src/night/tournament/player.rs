@@ -1,0 +1,165 @@
+//! A tournament from one player's side: the limit, the stake that is due, and the place.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::Serialize;
+
+use super::{Score, Tournament};
+use crate::craps::Dice;
+use crate::night::{Contestant, rank};
+use crate::wire::{Hash, encode};
+
+/// The most throws of a roll-off. Two players tie in all of them once in 10¹⁵ nights.
+const ROLL_OFF_THROWS: usize = 16;
+
+/// A player's figures for the next roll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Position {
+    /// The player's result or, before they have entered, the one with which they would.
+    #[serde(flatten)]
+    pub result: Score,
+    /// The chips that the player can have on the table with winnings that count in full.
+    pub limit: u64,
+    /// Whether the player can get a place.
+    pub has_place: bool,
+}
+
+/// One row of a tournament's standings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Standing {
+    /// The player's key or, from a notice, its first digits.
+    pub key: String,
+    /// The player's result.
+    #[serde(flatten)]
+    pub result: Score,
+    /// The position among those who can win, from 1.
+    pub place: Option<u64>,
+    /// The totals that the player threw in a roll-off, if one has decided the place.
+    pub roll_off: Vec<u8>,
+}
+
+/// The line bet with which a player can pass a rival on the last come-out. It assumes that the
+/// rival bets only the stake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "type", content = "bet", rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Chase {
+    /// The player leads, even after losing the stake while the rival wins it.
+    Safe,
+    /// The player leads, and stays ahead by betting as the rival does.
+    Cover,
+    /// This bet is enough if it wins, whatever the rival's does.
+    Outbid(u64),
+    /// This bet is enough if it wins on the other side than the rival's.
+    Oppose(u64),
+    /// No line bet is enough.
+    LongShot,
+}
+
+impl Tournament {
+    /// Returns a player's figures. While the table `has_point`, a latecomer has missed the current
+    /// come-out too.
+    pub fn position(&self, key: &str, has_point: bool) -> Position {
+        let entry = || self.entry(self.played.saturating_add(has_point.into()));
+        let result = self.score(key).unwrap_or_else(entry);
+        let has_place = self.has_place(result) && !self.banned.contains(key);
+        Position { result, limit: result.limit(self.stake()), has_place }
+    }
+
+    /// Returns the part of the stake that a player has yet to bet on the next roll. `line` is their
+    /// stake on the pass line, minus that on don't pass.
+    pub fn due(&self, line: i64, has_point: bool) -> u64 {
+        if has_point || self.is_over() {
+            return 0;
+        }
+        self.stake().saturating_sub(line.unsigned_abs())
+    }
+
+    /// Returns the number of the current come-out in its round, from 1.
+    pub fn come_out(&self) -> u32 {
+        self.played.min(self.length().saturating_sub(1)) % self.come_outs.max(1) + 1
+    }
+
+    /// Returns the number of come-outs that are not decided, including the current one.
+    pub const fn come_outs_left(&self) -> u32 {
+        self.length().saturating_sub(self.played)
+    }
+
+    /// Lists the players who have entered, by place. Those without one come last.
+    pub fn standings(&self) -> Vec<Standing> {
+        let rows = Vec::from_iter(&self.scores);
+        let contestants = rows.iter().map(|(key, result)| Contestant {
+            score: Some(result.score),
+            roll_off: self.roll_off(key),
+            is_barred: !self.position(key, false).has_place,
+            ..Contestant::default()
+        });
+        let contestants = Vec::from_iter(contestants);
+        let standings = rank(&contestants).into_iter().map(|place| Standing {
+            key: rows[place.index].0.clone(),
+            result: *rows[place.index].1,
+            place: place.place,
+            roll_off: contestants[place.index].roll_off.clone(),
+        });
+        let mut standings = Vec::from_iter(standings);
+        standings.sort_by_key(|row| row.place.is_none());
+        standings
+    }
+
+    /// Returns the totals of a player's throws in a roll-off, until no rival with the same score has
+    /// thrown the same. It is empty unless the fair terms have ended with such a tie.
+    pub fn roll_off(&self, key: &str) -> Vec<u8> {
+        let is_decided = self.is_fair && (self.has_ended || self.is_over());
+        let competes = |key: &str| self.position(key, false).has_place;
+        let Some(own) = self.scores.get(key) else { return Vec::new() };
+        if !is_decided || !competes(key) {
+            return Vec::new();
+        }
+        let rivals = self
+            .scores
+            .iter()
+            .filter(|(rival, other)| *rival != key && other.score == own.score && competes(rival));
+        let mut rivals = Vec::from_iter(rivals.map(|(rival, _)| rival));
+        // The last roll's coin is in the hash, so nobody can choose a key that wins.
+        let seed = self.rolls_hash();
+        let throw = |key: &str, number: usize| {
+            let mut hasher = Hash::hasher("bitcraps 2026 night roll-off");
+            hasher.update(&encode(&(seed, key, number as u32)));
+            let mut output = hasher.finalize_xof();
+            let bytes = core::iter::repeat_with(|| {
+                let mut byte = [0];
+                output.fill(&mut byte);
+                byte[0]
+            });
+            Dice::from_bytes(bytes).total()
+        };
+        let mut totals = Vec::new();
+        while !rivals.is_empty() && totals.len() < ROLL_OFF_THROWS {
+            let total = throw(key, totals.len());
+            rivals.retain(|rival| throw(rival, totals.len()) == total);
+            totals.push(total);
+        }
+        totals
+    }
+
+    /// Returns what a player with this `score` needs against a `rival`'s on the last come-out.
+    /// `maximum` is the largest line bet that they can make, and that counts in full.
+    pub fn chase(&self, score: i64, rival: i64, maximum: u64, has_dont_pass: bool) -> Chase {
+        let (gap, stake) = (score.abs_diff(rival), self.stake());
+        if score > rival {
+            return if gap > stake.saturating_mul(2) { Chase::Safe } else { Chase::Cover };
+        }
+        let outbid = gap.saturating_add(stake).saturating_add(1);
+        let oppose = gap.saturating_add(1).saturating_sub(stake).max(stake);
+        if outbid <= maximum {
+            Chase::Outbid(outbid)
+        } else if oppose <= maximum && has_dont_pass {
+            Chase::Oppose(oppose)
+        } else {
+            Chase::LongShot
+        }
+    }
+}

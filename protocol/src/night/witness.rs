@@ -1,0 +1,75 @@
+//! A player's own memory of their line bets, which checks the host's claims about a freed seat.
+//!
+//! A freed seat returns its bet before the roll, so no receipt shows it. The witness objects only
+//! if it is certain, provided that no other device plays with the same key.
+
+use alloc::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Alarm, line_of};
+use crate::craps::{Player, Table};
+use crate::identity::PeerId;
+
+/// The line bets that one device has seen its player make, at one table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SeatWitness {
+    player: PeerId,
+    /// The latest round that was seen.
+    round: Option<u64>,
+    /// The line bet at each come-out that was seen, by round; `None` if it is uncertain.
+    lines: BTreeMap<u64, Option<i64>>,
+}
+
+impl SeatWitness {
+    /// The number of come-outs that are remembered, which is over three times the longest night's.
+    const MAX_LINES: usize = 1024;
+
+    /// Returns a witness that has seen nothing.
+    pub const fn new(player: PeerId) -> Self {
+        Self { player, round: None, lines: BTreeMap::new() }
+    }
+
+    /// Notes a proved state of the table. `is_betting` says whether an operation of the player
+    /// that can change a line bet is pending.
+    pub fn observe(&mut self, table: &Table, is_betting: bool) {
+        let (round, player) = (table.round().0, Player(self.player.0));
+        let before = self.round.replace(round);
+        // A restore has undone rolls, and may have undone a bet in this round.
+        if before > Some(round) {
+            self.lines.split_off(&round);
+            self.lines.insert(round, None);
+        }
+        if table.point().is_some() {
+            return;
+        }
+        // A bet from before the witness began may have been returned already.
+        let has_seen_start = before.is_some() || table.is_paused();
+        let known = self.lines.entry(round).or_insert(has_seen_start.then_some(0));
+        let line = line_of(table, player);
+        let is_seated = table.seats().iter().any(|seat| seat.player == player);
+        if is_betting {
+            *known = None;
+        } else if line != 0 {
+            *known = Some(line);
+        } else if is_seated && *known != Some(0) {
+            // The player has taken the bet down, or has sat down again after it was returned.
+            *known = None;
+        }
+        if self.lines.len() > Self::MAX_LINES {
+            self.lines.pop_first();
+        }
+    }
+
+    /// Notes that the player submits an operation that can change the line bet in `round`.
+    pub fn note_bet(&mut self, round: u64) {
+        self.lines.insert(round, None);
+    }
+
+    /// Returns the alarm if the host claims another `line` for this witness's player.
+    pub(super) fn objection(&self, player: PeerId, roll: u64, line: i64) -> Option<Alarm> {
+        let seen = (*self.lines.get(&roll)?)?;
+        let is_wrong = player == self.player && seen != line;
+        is_wrong.then_some(Alarm::WrongSeat { roll, signed: line, seen })
+    }
+}

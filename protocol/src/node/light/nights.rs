@@ -1,0 +1,68 @@
+//! The light node's side of the [exchange of night records](crate::node::common::nights).
+
+use alloc::vec::Vec;
+
+use super::LightNode;
+use crate::event::{Fault, LinkId};
+use crate::identity::SignatureError;
+use crate::mesh::Lane;
+use crate::night::{Dossier, NightId};
+use crate::node::common::extension::{Extension, NIGHT_RECORDS};
+use crate::node::common::nights::NightMessage;
+use crate::time::Time;
+
+impl LightNode {
+    /// As [`Node::follow_night`](crate::node::Node::follow_night), but it neither fetches earlier
+    /// nights nor serves any.
+    pub fn follow_night(&mut self, now: Time, night: NightId) {
+        self.now = now;
+        self.nights.follow(night, false);
+        if self.halted.is_none() {
+            self.ask_for_nights();
+            self.run_until_idle();
+        }
+    }
+
+    /// Returns the verified records of a night.
+    pub fn night_records(&self, night: NightId) -> Option<&Dossier> {
+        self.nights.dossier(night)
+    }
+
+    /// As [`Node::all_night_records`](crate::node::Node::all_night_records).
+    pub fn all_night_records(&self) -> impl Iterator<Item = &Dossier> {
+        self.nights.dossiers()
+    }
+
+    /// Returns a number that grows whenever that list changes.
+    pub const fn night_records_version(&self) -> u64 {
+        self.nights.version()
+    }
+
+    /// Adds stored records. Fails if a signature is invalid.
+    pub fn add_night_records(&mut self, dossier: &Dossier) -> Result<(), SignatureError> {
+        self.nights.add(dossier)
+    }
+
+    pub(super) fn on_night_message(&mut self, link: LinkId, message: NightMessage) {
+        if matches!(message, NightMessage::Ask { .. }) {
+            self.penalise(link, Fault::Unsolicited);
+        } else if self.nights.on_records(link, message).is_err() {
+            self.penalise(link, Fault::BadSignature);
+        }
+        self.ask_for_nights();
+    }
+
+    /// Asks every peer whose turn it is, and sends what else is due.
+    pub(super) fn ask_for_nights(&mut self) {
+        if self.nights.is_following() {
+            for link in Vec::from_iter(self.peers.keys().copied()) {
+                if self.peer_supports(link, NIGHT_RECORDS) == Some(true) {
+                    self.nights.ask(self.now, link);
+                }
+            }
+        }
+        for (link, message) in self.nights.take_outbox() {
+            self.send(link, Lane::Sync, true, Extension::Night(message).encode());
+        }
+    }
+}
