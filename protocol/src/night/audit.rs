@@ -28,6 +28,13 @@ pub struct Report {
     pub check: Check,
 }
 
+impl Report {
+    /// Combines the parts of a stored report.
+    pub const fn new(tournament: Tournament, check: Check) -> Self {
+        Self { tournament, check }
+    }
+}
+
 /// The check of one night.
 #[derive(Clone, Debug)]
 pub struct Audit {

@@ -33,7 +33,10 @@ mod key_copies;
 mod labels;
 mod light;
 mod monitor;
+mod night_checker;
 mod night_link;
+#[doc(hidden)]
+pub mod night_records;
 mod notices;
 mod odds_memory;
 #[cfg(test)]

@@ -32,6 +32,7 @@ use super::guest::Guest;
 use super::hub::{Hub, Timeout};
 use super::invite::Inviter;
 use super::labels::Labeller;
+use super::night_checker::NightChecker;
 use super::night_link::NightLink;
 use super::notices::TableOwners;
 use super::odds_memory::OddsMemory;
@@ -77,6 +78,7 @@ pub struct Service {
     keys: OnceLock<keys::Keys>,
     host_links: Mutex<host_tools::HostLinks>,
     night: NightLink,
+    checker: NightChecker,
     max_games: OnceLock<usize>,
     is_chat_disabled: AtomicBool,
     plugins: Mutex<Vec<(PluginView, StdArc<Guest>)>>,
@@ -89,10 +91,12 @@ impl Service {
         let status = handle.status();
         let hub = Hub::new(status.network, status.height.0, handle.halt_cell(), status.light);
         handle.subscribe(Hub::listener(&hub));
+        let progress = Progress::start(&handle);
         Self {
+            checker: NightChecker::start(&handle, progress.clone(), data_dir),
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             renewals: Renewals::new(data_dir),
-            progress: Progress::start(&handle),
+            progress,
             barriers: Barriers::default(),
             turns: consistent::Turns::default(),
             timekeeper: Timekeeper::start(&handle, data_dir),

@@ -420,7 +420,8 @@ pub(super) fn roll_of(operation: &Operation) -> Option<(TableId, Round)> {
     Some((*table, *round))
 }
 
-struct Unpark(Thread);
+/// A waker that unparks a thread.
+pub(super) struct Unpark(pub(super) Thread);
 
 impl Wake for Unpark {
     fn wake(self: StdArc<Self>) {

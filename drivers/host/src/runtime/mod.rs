@@ -23,7 +23,8 @@ mod models;
 #[doc(hidden)]
 pub mod old_branch;
 mod pending_writes;
-pub(crate) mod records;
+#[doc(hidden)]
+pub mod records;
 mod run;
 mod services;
 mod state_file;

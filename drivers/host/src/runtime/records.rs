@@ -17,11 +17,35 @@ pub(crate) enum RecordCall {
     Publish(Box<Record>),
 }
 
+/// The guard from [`Handle::begin_night`].
+#[doc(hidden)]
+pub struct NightStart(Handle);
+
+impl Drop for NightStart {
+    fn drop(&mut self) {
+        *lock(&self.0.shared().night_starts) -= 1;
+    }
+}
+
 impl Handle {
     /// Has the node sign a record of its own game, and send it to the guests.
     #[doc(hidden)]
     pub fn publish_night_record(&self, record: Record) {
         self.call_records([RecordCall::Publish(Box::new(record))]);
+    }
+
+    /// Keeps a backup from being started by a night that begins, until the guard is dropped. The
+    /// caller stores the night's terms meanwhile.
+    #[doc(hidden)]
+    pub fn begin_night(&self) -> NightStart {
+        *lock(&self.shared().night_starts) += 1;
+        NightStart(self.clone())
+    }
+
+    /// Whether a guard from [`begin_night`](Self::begin_night) exists.
+    #[doc(hidden)]
+    pub fn is_night_starting(&self) -> bool {
+        *lock(&self.shared().night_starts) > 0
     }
 
     /// Later queries see the effect of these calls.

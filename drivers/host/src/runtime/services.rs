@@ -21,7 +21,8 @@ pub struct Services {
 #[non_exhaustive]
 pub struct Service {
     /// The name: `peers`, `api`, `monitor`, `web`, `proxy`, `lan`, `bluetooth`, `backup`,
-    /// `game-backup`, `backup-target`, `history`, `state-files`, `audit`, `plugins` or `memory`.
+    /// `game-backup`, `backup-target`, `history`, `state-files`, `audit`, `plugins`, `scores` or
+    /// `memory`.
     pub name: &'static str,
     /// The current failure, if any.
     pub trouble: Option<Trouble>,

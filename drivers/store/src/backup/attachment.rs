@@ -8,7 +8,8 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 
 use bitcraps_api::user_file;
@@ -19,7 +20,7 @@ use chacha20poly1305::aead::{Aead as _, Payload};
 use super::file::random_salt;
 use super::name::{Tag, Tags};
 use super::{Backup, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target};
-use crate::data_dir::layout::{self, NIGHTS};
+use crate::data_dir::layout::{self, EARLIER_NIGHTS, NIGHT_RECORDS, NIGHTS};
 pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::idempotency_log;
 
@@ -34,6 +35,10 @@ const NONCE: [u8; 12] = [0; 12];
 const FILE_BYTES: usize = 1 << 20;
 /// The same for [`NIGHTS`]. A hundred nights with the most players take 2.5 MB.
 const NIGHTS_BYTES: usize = 4 << 20;
+/// The files that grow with every night, newest line first.
+const GROWING: [&str; 2] = [NIGHT_RECORDS, EARLIER_NIGHTS];
+/// The part of each that is attached: about a thousand nights of eight players.
+const GROWING_BYTES: usize = 3 << 19;
 /// The size of the newest idempotency keys that are attached: those of about 5,000 transfers.
 const IDEMPOTENCY_BYTES: usize = 4 << 20;
 /// An upper bound for the prefix, the authentication tag, and the name and length of one file.
@@ -52,6 +57,14 @@ pub enum Attached {
     Missing,
     /// It is damaged, or cannot be read now.
     Unreadable(BackupError),
+}
+
+/// Reads as many whole lines as fit into `limit` bytes.
+fn first_lines(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(limit as u64).read_to_end(&mut bytes)?;
+    bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1));
+    Ok(bytes)
 }
 
 impl Attached {
@@ -75,7 +88,8 @@ impl Attachment {
     /// Returns `None` if the network's keys are unreadable.
     pub(super) fn collect(data_dir: &Path) -> Option<Self> {
         let mut files = BTreeMap::new();
-        for (name, _) in layout::attached().filter(|(name, _)| name != idempotency_log::FILE) {
+        let is_whole = |name: &str| name != idempotency_log::FILE && !GROWING.contains(&name);
+        for (name, _) in layout::attached().filter(|(name, _)| is_whole(name)) {
             let limit = if name.starts_with(NIGHTS) { NIGHTS_BYTES } else { FILE_BYTES };
             match user_file::read(&data_dir.join(&name), limit) {
                 Ok(bytes) => drop(files.insert(name, bytes)),
@@ -90,6 +104,15 @@ impl Attachment {
             }
         }
         let mut attachment = Self(files);
+        for name in GROWING {
+            match first_lines(&data_dir.join(name), attachment.room().min(GROWING_BYTES)) {
+                Ok(bytes) => drop(attachment.0.insert(name.to_owned(), bytes)),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => {
+                    tracing::warn!(%error, "the backup lacks {name}; check its permissions")
+                }
+            }
+        }
         let (name, limit) = (idempotency_log::FILE, attachment.room().min(IDEMPOTENCY_BYTES));
         match idempotency_log::read_newest(&data_dir.join(name), limit) {
             Ok(bytes) => drop(attachment.0.insert(name.to_owned(), bytes)),

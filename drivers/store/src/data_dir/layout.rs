@@ -6,6 +6,10 @@ pub(crate) const GROUP_LINK: &str = "group-link";
 pub(crate) const NIGHTS: &str = "nights";
 /// A copy of `nights` that turned up after the game had continued without it.
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
+/// The results that have left `nights`, newest first.
+pub const EARLIER_NIGHTS: &str = "nights.earlier";
+/// The hosts' signed records of tournaments, newest first.
+pub const NIGHT_RECORDS: &str = "night-records";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
 /// The age of files that a restore has left beside newer blocks.
@@ -32,6 +36,7 @@ pub const TABLE: &[Row] = &[
     Row::node(&["key-copies.off"]).attached(Rule::Optional).archived(),
     Row::network(&["bots/*/identity"]).secret().attached(Rule::Own).archived(),
     Row::network(&[NIGHTS]).attached(Rule::WithBlocks).archived(),
+    Row::network(&[EARLIER_NIGHTS, NIGHT_RECORDS]).attached(Rule::Union),
     Row::network(&["group-terms"]).attached(Rule::Newer).archived(),
     Row::network(&["timeline", "link-address", RECOVERED_NIGHTS]).attached(Rule::Newer),
     Row::network(&[HOST_RULES, NIGHT_RULES, HOST_OPTIONS]).attached(Rule::Newer),

@@ -11,6 +11,7 @@ use bitcraps_host::rescue::{highest_block, is_game};
 use bitcraps_host::{Handle, journal};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Epoch, PeerId};
+use bitcraps_protocol::night::{NightId, Terms};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -80,6 +81,8 @@ struct Stage {
     /// The night of the node's own game, and whether its table is open.
     night: Option<(u32, bool)>,
     invitation: Option<PeerId>,
+    /// The terms of that night's tournament once it has started, and whether its record is final.
+    tournament: Option<(Terms, bool)>,
 }
 
 impl Backups {
@@ -247,7 +250,10 @@ impl Stage {
     async fn after(node: &Handle, current: Option<Self>) -> (Self, Height) {
         loop {
             sleep(POLL_INTERVAL).await;
-            if let Some(next) = Self::of(node).await.filter(|(it, _)| Some(*it) != current) {
+            // Checked last: the night's first backup must have the file with its terms.
+            if let Some(next) = Self::of(node).await.filter(|(stage, _)| Some(*stage) != current)
+                && !node.is_night_starting()
+            {
                 return next;
             }
         }
@@ -264,9 +270,13 @@ impl Stage {
             let game = state.game(&node.address().peer);
             let night = game.map(|game| (game.night, state.table(game.table).is_some()));
             let invitation = game.and_then(|game| Some(game.invitation.as_ref()?.terms.key));
+            let host = node.address().peer;
+            let records =
+                game.and_then(|game| node.night_records(NightId { host, started: game.started }));
+            let tournament = records.map(|own| (own.latest().terms, own.latest().is_final()));
+            let stage = Self { epoch, network_key, night, invitation, tournament };
             // The backups may have ended meanwhile.
-            let _ =
-                sender.send((Self { epoch, network_key, night, invitation }, node.header().height));
+            let _ = sender.send((stage, node.header().height));
         });
         receiver.await.ok()
     }

@@ -282,6 +282,23 @@ impl Director {
         self.earlier.iter().chain([&self.tonight.results])
     }
 
+    /// Drops the `count` oldest results, which the driver has stored elsewhere.
+    #[doc(hidden)]
+    pub fn drop_results(&mut self, count: usize) {
+        self.earlier.drain(..count.min(self.earlier.len().saturating_sub(1)));
+    }
+
+    /// Adds such results again, unless this state has their night.
+    #[doc(hidden)]
+    pub fn add_results(&mut self, night: NightResults) {
+        let index = self.earlier.binary_search_by_key(&night.started_ms, |own| own.started_ms);
+        if let Err(index) = index
+            && night.started_ms < self.tonight.results.started_ms
+        {
+            self.earlier.insert(index, night);
+        }
+    }
+
     /// Returns the keys of the host's bots, on any night.
     pub const fn bots(&self) -> &BTreeSet<String> {
         &self.bots

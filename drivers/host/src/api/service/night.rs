@@ -7,7 +7,9 @@ use bitcraps_api::shown;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::{NightId, Report};
 use bitcraps_protocol::node::{LightNode, Node};
+use bitcraps_protocol::time::BlockTime;
 use serde::Serialize;
 
 use super::{Answer, Code, Reader, RequestError, Service};
@@ -59,7 +61,20 @@ impl Service {
         reader: &Reader<'_>,
         host: PeerId,
     ) -> Result<GameView, RequestError> {
-        Ok(self.game_with_state(reader, host).await?.0)
+        let (mut game, origin) = self.game_with_state(reader, host).await?;
+        self.checker.follow(host);
+        let night = NightId { host, started: BlockTime(game.started_ms) };
+        let Some(Report { tournament, check, .. }) = self.checker.report(night) else {
+            return Ok(game);
+        };
+        // The program's own scores are a moment newer than their check.
+        if matches!(origin, Origin::Notices(_)) || !check.alarms.is_empty() {
+            game.plan.get_or_insert_default().tournament = Some(tournament.clone());
+            let (started_ms, tournament) = (game.started_ms, Some(tournament));
+            game.apply(&NightResults { started_ms, tournament, ..NightResults::default() });
+        }
+        game.score_check = Some(check);
+        Ok(game)
     }
 
     /// Handles a page's request for the night of `host`.

@@ -165,6 +165,8 @@ pub(crate) struct Shared {
     pub(crate) absent: Mutex<BTreeMap<CommandId, Height>>,
     /// The changes to the night records that wait for a tick.
     pub(super) record_calls: Mutex<Vec<RecordCall>>,
+    /// The number of nights whose terms are not stored yet.
+    pub(super) night_starts: Mutex<u32>,
 }
 
 #[derive(Default)]

@@ -120,6 +120,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             is_halted: is_halted.subscribe(),
         };
         let night = async {
+            let starting = running.handle().begin_night();
             let night = Night::start(running.handle(), &session.client, &host, &name, rules);
             let (night, sleep_lock) = tokio::join!(night, SleepLock::acquire());
             let night = night?;
@@ -141,6 +142,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             let driver =
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)
                     .await?;
+            drop(starting);
             let _bots = bots::start(running, &session.client, driver.bots(), &humans);
             let mut link = if is_practice { practice::announce(session).await? } else { None };
             if link.is_none() {

@@ -26,6 +26,7 @@ use self::plan::{Funds, Plan};
 use self::record::Record;
 pub(super) use self::renewal::renew_link;
 use super::director::scene::Bans;
+use super::director::stored;
 use super::game::room;
 use super::invite;
 use super::unseat::{self, unseat};
@@ -55,7 +56,7 @@ pub(super) const RETRIES: u32 = 60;
 
 /// A night that is ready for players.
 pub(super) struct Night {
-    /// The house rules of its table.
+    /// The house rules of its table, without the limits of the fair terms.
     pub(super) rules: Rules,
     /// Whether this run started it.
     pub(super) is_new: bool,
@@ -98,9 +99,14 @@ impl Night {
         {
             set_approval(client, link.needs_approval, previous.revoked).await?;
         }
-        let current = current_table(client, &own, name, game).await?;
+        let mut current = current_table(client, &own, name, game).await?;
+        let was_fair = game.is_some_and(|game| is_fair(&data_dir, game));
+        // The limits of the fair terms are no house rules, and end with their tournament.
+        if was_fair && let Some(table) = &mut current {
+            table.rules = record::night_rules(&data_dir).unwrap_or_else(|| rules.clone());
+        }
         let is_new = match game.zip(current.as_ref()) {
-            Some((game, table)) => !continues(client, host, &rules, game, table).await,
+            Some((game, table)) => !continues(client, host, &rules, (game, was_fair), table).await,
             None => true,
         };
         let open_table = current.as_ref().filter(|it| game.is_some_and(|game| game.table == it.id));
@@ -114,6 +120,8 @@ impl Night {
             node.write_with_retries("the host's options and house rules", move || files.write());
             warning
         };
+        // The house rules, if tonight's table has other ones.
+        let mut unlimited = if was_fair && !is_new { open_table.clone() } else { None };
         let rules_change = if is_new {
             let keeps_rules = current
                 .as_ref()
@@ -121,15 +129,19 @@ impl Night {
             let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
             // A table closes a day after its last roll, which could be during the lobby.
             let has_lobby = host.lobby || host.come_outs().is_some();
-            let may_reuse = keeps_rules.is_some() && !has_lobby;
-            let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
+            let may_reuse = keeps_rules.is_some() && !has_lobby && !was_fair;
+            let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
+            let fair_chips = host.fair.then(|| buy_in.max(link.buy_in));
+            let plan =
+                |funds| Ok(Plan::new(host, &link, rules.clone(), funds)?.limited(fair_chips));
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             if has_lobby {
                 pause_for_lobby(client, table).await?;
             }
             // The start of the night causes a backup, which should have the record.
-            let rules_change = record(&client.table(table).await?.rules);
-            let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
+            unlimited = host.fair.then_some(rules);
+            let table_rules = client.table(table).await?.rules;
+            let rules_change = record(unlimited.as_ref().unwrap_or(&table_rules));
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
             if let Some(GameView { night, .. }) = game {
                 aside(&format!(
@@ -153,7 +165,8 @@ impl Night {
         }
         warn_of_terms(client, host, &game).await?;
         room::offer(&game);
-        let rules = found(client.table(game.table).await)?.map_or(rules, |table| table.rules);
+        let table_rules = found(client.table(game.table).await)?.map(|table| table.rules);
+        let rules = unlimited.or(table_rules).unwrap_or(rules);
         Ok(Self { rules, is_new, rules_change })
     }
 }
@@ -166,6 +179,7 @@ impl Rematch<'_> {
         client: &Client,
         bans: &Bans,
         lobby: bool,
+        is_fair: bool,
     ) -> anyhow::Result<()> {
         let own = client.status().await?.peer;
         let game = client.game(&own).await?;
@@ -175,8 +189,10 @@ impl Rematch<'_> {
         // An attempt that failed may have left a table.
         let current = current_table(client, &own, self.name, Some(&game)).await?;
         let current = current.filter(|table| table.bets.is_empty());
-        let plan = |funds| Plan::new(self.host, &link, self.rules.clone(), funds);
-        let table = prepare_table(client, &own, current, true, self.name, plan).await?;
+        let fair_chips = is_fair.then(|| game.buy_in.max(link.buy_in));
+        let plan =
+            |funds| Ok(Plan::new(self.host, &link, self.rules.clone(), funds)?.limited(fair_chips));
+        let table = prepare_table(client, &own, current, !is_fair, self.name, plan).await?;
         if lobby || self.host.lobby {
             pause_for_lobby(client, table).await?;
         }
@@ -190,6 +206,21 @@ impl Rematch<'_> {
         }
         Ok(())
     }
+}
+
+/// Closes a table that has had no roll, which returns its bets.
+pub(super) async fn close_unplayed(client: &Client, table: u32) -> anyhow::Result<()> {
+    execute(client, OperationRequest::CloseTable { table }).await?;
+    wait_for_bets(client, table).await
+}
+
+/// Whether the game's latest night is a tournament with the fair terms.
+fn is_fair(data_dir: &DataDir, game: &GameView) -> bool {
+    // The director reports a damaged file.
+    let director = stored::load_recent(data_dir).unwrap_or_default();
+    let night = director.results().next_back().filter(|own| own.started_ms == game.started_ms);
+    let tournament = night.map_or(game.tournament(), |night| night.tournament.as_ref());
+    tournament.is_some_and(|tournament| tournament.is_fair)
 }
 
 /// Pauses a table before its night starts, so that no roll can count before the host's start. The
@@ -344,10 +375,15 @@ async fn continues(
     client: &Client,
     host: &Host,
     rules: &Rules,
-    game: &GameView,
+    (game, is_fair): (&GameView, bool),
     table: &TableView,
 ) -> bool {
     if host.new_night || game.table != table.id || !is_under_way(client, game, unix_ms()).await {
+        return false;
+    }
+    // The fair terms need a table of their own. The director warns if it is too late for that.
+    let has_rolled = table.round > 1 || table.rolling;
+    if host.come_outs().is_some() && host.fair != is_fair && !has_rolled && table.bets.is_empty() {
         return false;
     }
     if !plan::asks_for_other_rules(&host.house, rules, &table.rules) {

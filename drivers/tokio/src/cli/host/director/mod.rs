@@ -5,6 +5,7 @@ mod announcer;
 pub(super) mod scene;
 mod scorer;
 pub(crate) mod stored;
+mod terms;
 mod top_up;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +25,7 @@ use bitcraps_protocol::chat::{LINES, Room};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::night::Record;
 use bitcraps_protocol::night::director::{
-    Action, ChoiceError, Director, Input, Lobby, MAX_BOTS, Presence, Scene, Settings,
+    Action, Director, Input, Lobby, MAX_BOTS, Presence, Scene, Settings,
 };
 use bitcraps_protocol::time::Time;
 use bitcraps_tokio::api_client::Client;
@@ -38,16 +39,17 @@ use tokio::time::sleep;
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
 use self::scene::{Bans, Reading};
+use self::terms::{has_fair_limits, refusal, warn_of_terms};
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::game::plan::LOBBY;
-use super::night::{RETRIES, Rematch, execute};
+use super::night::{RETRIES, Rematch, close_unplayed, execute};
 use super::received::{Scope, Tracker};
 use super::standings;
 use super::unseat::remove_and_readmit;
 use crate::cli::dev::Humans;
 use crate::cli::exit::{cause, sentence};
-use crate::cli::output::{aside, grouped, quantity};
+use crate::cli::output::aside;
 
 /// The interval between steps while nothing happens.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
@@ -103,22 +105,29 @@ impl<'a> Driver<'a> {
         client: &Client,
         humans: &Humans,
         rematch: Rematch<'a>,
-        options: Settings,
+        mut options: Settings,
         breaks_off: bool,
     ) -> anyhow::Result<Self> {
-        let stored = stored::load(&DataDir::new(running.data_dir())).unwrap_or_else(|error| {
-            let cause = sentence(&error);
-            aside(&format!("warning: {cause}; a goal counts its rolls from now"));
-            Director::default()
-        });
+        let stored =
+            stored::load_recent(&DataDir::new(running.data_dir())).unwrap_or_else(|error| {
+                let cause = sentence(&error);
+                aside(&format!("warning: {cause}; a goal counts its rolls from now"));
+                Director::default()
+            });
         let reading = scene::read(running.handle(), BTreeSet::new()).await;
         let mut director = stored.clone();
-        let Scene { started_ms, members, .. } = reading.context("the node has stopped")?.scene;
+        let scene = reading.context("the node has stopped")?.scene;
+        // A night that has begun keeps its table.
+        options.is_fair &= scene.table.as_ref().is_none_or(|table| has_fair_limits(&scene, table));
+        let Scene { started_ms, members, .. } = scene;
         director.start(options, started_ms);
         let last = stored.results().last().cloned().unwrap_or_default();
         let is_lost = last.started_ms != started_ms && members.values().any(|it| it.has_bet);
         if is_lost && options.tournament.is_some() {
-            aside("warning: the file `nights` lacks this night, so its tournament starts again");
+            aside(
+                "warning: the file `nights` lacks this night, so its tournament starts again, unless \
+                 a guest has kept its record",
+            );
         }
         let had_lobby = stored.lobby() != Lobby::Unused;
         let mut driver = Self {
@@ -158,21 +167,15 @@ impl<'a> Driver<'a> {
             is_lobby_logged: false,
             top_ups: TopUpGuard::default(),
         };
+        if driver.rematch.host.approve || driver.rematch.host.no_approve {
+            driver.step(Input::ApprovalChosen).await?;
+        }
         let wants_lobby = driver.rematch.host.lobby;
         driver.step(if wants_lobby { Input::LobbyChosen } else { Input::Tick }).await?;
         if wants_lobby && driver.director.lobby() == Lobby::Unused {
             aside("warning: the night continues without a lobby; for a new one, add --new-night");
         }
-        if options.tournament.is_some()
-            && driver.director.tournament().map(|it| it.come_outs) != options.tournament
-        {
-            aside(
-                "warning: the night continues on its earlier terms; for this tournament, add --new-night",
-            );
-        }
-        if driver.director.tournament().is_some() && options.rolls.or(options.rebuys).is_some() {
-            aside("warning: a tournament has three rounds, and ignores --rolls and --rebuys");
-        }
+        warn_of_terms(driver.rematch.host, driver.director.tournament());
         Ok(driver)
     }
 
@@ -226,8 +229,12 @@ impl<'a> Driver<'a> {
                 return refuse(CauseCode::NO_BOTS, super::bots::NO_LISTENER);
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
-            NightRequest::SetTournament { come_outs } => Input::TournamentChosen(come_outs),
-            NightRequest::SetFairTournament { come_outs } => Input::FairTournamentChosen(come_outs),
+            NightRequest::SetTournament { come_outs } => {
+                return self.choose_tournament(Input::TournamentChosen(come_outs), false).await;
+            }
+            NightRequest::SetFairTournament { come_outs } => {
+                return self.choose_tournament(Input::FairTournamentChosen(come_outs), true).await;
+            }
             NightRequest::PlayAgain {} => return self.play_again(false, false).await,
             NightRequest::Rematch { lobby, equal_chips } => {
                 return self.play_again(lobby, equal_chips).await;
@@ -245,6 +252,21 @@ impl<'a> Driver<'a> {
         self.step(input).await
     }
 
+    /// A table's limits are fixed, so a choice for or against the fair terms replaces the table.
+    async fn choose_tournament(&mut self, input: Input, is_fair: bool) -> Result<(), RequestError> {
+        let scene = self.read().await.ok_or_else(RequestError::halted)?;
+        let was_fair = self.director.tournament().is_some_and(|own| own.is_fair);
+        if scene.table.is_none() || is_fair == was_fair {
+            return self.step(input).await;
+        }
+        self.director.clone().handle(&scene, input.clone()).map_err(refusal)?;
+        let failed = |error| RequestError::new(Code::Failed, cause(&error), sentence(&error));
+        let has_lobby = self.director.lobby() == Lobby::Waiting;
+        close_unplayed(&self.client, self.table).await.map_err(failed)?;
+        self.step(input).await?;
+        self.play_again(has_lobby, false).await
+    }
+
     async fn play_again(&mut self, lobby: bool, equal_chips: bool) -> Result<(), RequestError> {
         self.step(Input::Tick).await?;
         if !self.director.is_closed() {
@@ -254,7 +276,10 @@ impl<'a> Driver<'a> {
         // Stored first, so that a start after a crash completes the rematch with them.
         self.step(Input::RematchChosen { equal_chips }).await?;
         let lobby = lobby || self.director.settings().tournament.is_some();
-        let started = self.rematch.start(&self.client, &self.bans, lobby).await;
+        let chosen = self.director.settings();
+        let is_fair = chosen.is_fair && chosen.tournament.is_some();
+        let _starting = self.running.handle().begin_night();
+        let started = self.rematch.start(&self.client, &self.bans, lobby, is_fair).await;
         // A night that has begun takes the choice before it is withdrawn.
         self.step(Input::RematchAttempted).await?;
         started.map_err(|error| RequestError::new(Code::Failed, cause(&error), sentence(&error)))
@@ -354,15 +379,17 @@ impl<'a> Driver<'a> {
             return;
         }
         let data_dir = DataDir::new(self.running.data_dir());
-        let director = self.director.clone();
+        let mut director = self.director.clone();
         let written =
-            spawn_blocking(move || stored::store(&data_dir, &director).map(|()| director));
+            spawn_blocking(move || stored::store(&data_dir, &mut director).map(|()| director));
         match written.await.expect("writing does not panic") {
             Ok(director) => {
+                self.director.clone_from(&director);
                 self.stored = director;
                 self.has_storage_failed = false;
             }
             Err(error) if !std::mem::replace(&mut self.has_storage_failed, true) => {
+                let error = sentence(&error);
                 aside(&format!("warning: {error}; a restart would lose the night's goal"));
             }
             Err(_) => {}
@@ -484,26 +511,6 @@ impl<'a> Driver<'a> {
             self.running.night().take_pause(table);
         }
     }
-}
-
-fn refusal(error: ChoiceError) -> RequestError {
-    let cause = match error {
-        ChoiceError::InTournament | ChoiceError::NightHasBegun => CauseCode::TABLE_OPEN,
-        ChoiceError::GoalPassed { .. } => CauseCode::GOAL_PASSED,
-        ChoiceError::TableClosed => CauseCode::TABLE_CLOSED,
-        ChoiceError::NotInLobby => CauseCode::PAUSED,
-        ChoiceError::TooFewChips { level, cost } => {
-            let message = format!(
-                "topping everybody up to {} takes {}, which is over half of yours: play again \
-                 without equal chips",
-                grouped(level),
-                quantity(cost, "chip")
-            );
-            return RequestError::new(Code::Refused, CauseCode::INSUFFICIENT_FUNDS, message);
-        }
-        _ => return RequestError::invalid(error.to_string()),
-    };
-    RequestError::new(Code::Refused, cause, error.to_string())
 }
 
 /// Returns a signal for new blocks, and the players' requests with their tables. Counts the chat's

@@ -1,22 +1,39 @@
-//! The file `nights`, which holds the [`Director`]: the line [`HEADER`], and then JSON.
+//! The file `nights`, which holds the [`Director`]: the line [`HEADER`], and then JSON. The results
+//! of older nights move to `nights.earlier`, one per line.
 
 use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::Context as _;
 use bitcraps_host::api::GameView;
-use bitcraps_host::data_dir::layout::RECOVERED_NIGHTS;
+use bitcraps_host::data_dir::layout::{EARLIER_NIGHTS, RECOVERED_NIGHTS};
 use bitcraps_host::user_file;
 use bitcraps_protocol::night::director::Director;
-use bitcraps_tokio::data_dir::{DataDir, DataDirError};
+use bitcraps_tokio::data_dir::DataDir;
 
 const FILE: &str = "nights";
 const HEADER: &str = "bitcraps nights 1";
 /// The size limit. A hundred nights with the most players take 5 MB.
 const MAX_BYTES: usize = 8 << 20;
+/// The number of earlier nights in the file, which is written after every roll.
+const MAX_EARLIER: usize = 100;
+/// The size limit of the file with the older ones.
+const MAX_EARLIER_BYTES: usize = 1 << 30;
 
-/// Returns the default if there is no file.
+/// Returns the state with the results of all nights.
 pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
+    let mut director = load_recent(data_dir)?;
+    // A damaged line loses only its own night.
+    let earlier = read_earlier(data_dir)?;
+    let nights = earlier.split(|byte| *byte == b'\n').rev();
+    for night in nights.filter_map(|line| serde_json::from_slice(line).ok()) {
+        director.add_results(night);
+    }
+    Ok(director)
+}
+
+/// Returns the state with the latest nights' results, or the default if there is no file.
+pub(crate) fn load_recent(data_dir: &DataDir) -> anyhow::Result<Director> {
     let mut director = read(data_dir, FILE)?;
     // The main file has these results too once `host` has stored it.
     if let Some(lost) =
@@ -40,8 +57,28 @@ fn read(data_dir: &DataDir, name: &str) -> anyhow::Result<Director> {
     }
 }
 
-pub(super) fn store(data_dir: &DataDir, director: &Director) -> Result<(), DataDirError> {
-    data_dir.write(FILE, encode(director).as_bytes())
+/// Stores `director`, after moving its oldest results to their own file.
+pub(super) fn store(data_dir: &DataDir, director: &mut Director) -> anyhow::Result<()> {
+    let excess = director.results().count().saturating_sub(MAX_EARLIER + 1);
+    if excess > 0 {
+        let mut file = read_earlier(data_dir)?;
+        for night in director.results().take(excess) {
+            let line = serde_json::to_vec(night).expect("the results are plain data");
+            if !file.split(|byte| *byte == b'\n').any(|known| known == line) {
+                file = [&line[..], b"\n", &file].concat();
+            }
+        }
+        data_dir.write(EARLIER_NIGHTS, &file)?;
+        director.drop_results(excess);
+    }
+    Ok(data_dir.write(FILE, encode(director).as_bytes())?)
+}
+
+fn read_earlier(data_dir: &DataDir) -> anyhow::Result<Vec<u8>> {
+    match user_file::read(&data_dir.directory().join(EARLIER_NIGHTS), MAX_EARLIER_BYTES) {
+        Err(error) if error.cause.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        bytes => Ok(bytes?),
+    }
 }
 
 /// Adds the recorded results to games that were read from the journal. Only the host has any.
@@ -68,7 +105,29 @@ pub(super) fn decode(text: &str) -> Option<Director> {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::night::director::{Input, Scene};
+
     use super::*;
+
+    #[test]
+    fn results_of_any_number_of_nights_are_kept_in_a_file_of_bounded_size() {
+        let directory = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(directory.path());
+        let (mut director, mut scene) = (Director::default(), Scene::default());
+        for started_ms in 1..=130 {
+            scene.started_ms = started_ms;
+            director.handle(&scene, Input::Tick).unwrap();
+            if started_ms > 125 {
+                // The second write stands for a crash between the two files.
+                store(&data_dir, &mut director.clone()).unwrap();
+                store(&data_dir, &mut director).unwrap();
+            }
+        }
+        let nights = |own: Director| Vec::from_iter(own.results().map(|night| night.started_ms));
+        assert_eq!(nights(load_recent(&data_dir).unwrap()), Vec::from_iter(30..=130));
+        assert_eq!(nights(load(&data_dir).unwrap()), Vec::from_iter(1..=130));
+        assert_eq!(data_dir.read(EARLIER_NIGHTS).unwrap().unwrap().lines().count(), 29);
+    }
 
     /// The core's tests have the golden JSON.
     #[test]

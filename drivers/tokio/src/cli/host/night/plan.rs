@@ -2,6 +2,7 @@
 
 use bitcraps_host::api::GroupTerms;
 use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
+use bitcraps_protocol::night::fair_rules;
 
 use crate::cli::args::{Host, HouseOptions};
 use crate::cli::exit::Usage;
@@ -76,6 +77,14 @@ impl Plan {
             }
         }
         Ok(Self { rules, bank, max_bank })
+    }
+
+    /// Adds the limits of a fair tournament, if one starts with `fair_chips`.
+    pub(super) fn limited(mut self, fair_chips: Option<u64>) -> Self {
+        if let Some(chips) = fair_chips {
+            self.rules = fair_rules(self.rules, chips);
+        }
+        self
     }
 }
 

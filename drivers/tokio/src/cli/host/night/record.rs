@@ -132,8 +132,17 @@ impl Record<'_> {
     }
 
     fn read(&self, name: &str) -> Option<Rules> {
-        House::read(self.data_dir.read(name).ok()??.as_bytes()).ok()
+        read_rules(self.data_dir, name)
     }
+}
+
+/// Returns the house rules of the game's latest night, if they are stored.
+pub(super) fn night_rules(data_dir: &DataDir) -> Option<Rules> {
+    read_rules(data_dir, NIGHT_RULES)
+}
+
+fn read_rules(data_dir: &DataDir, name: &str) -> Option<Rules> {
+    House::read(data_dir.read(name).ok()??.as_bytes()).ok()
 }
 
 impl Files {
