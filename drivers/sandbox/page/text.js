@@ -161,7 +161,7 @@ export const words = {
       [
         'Host a game night',
         'Friends join from their phones, and each holds their own key. In a checkout of BitCraps, with Rust installed, run:',
-        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500 --tournament',
+        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500 --tournament --fair',
         'play/game-night',
       ],
       [
