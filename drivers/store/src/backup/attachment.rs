@@ -248,6 +248,17 @@ mod tests {
     }
 
     #[test]
+    fn files_that_grow_with_every_night_are_attached_from_their_first_line() {
+        let home = tempfile::tempdir().unwrap();
+        let line = "x".repeat(999) + "\n";
+        fs::write(home.path().join(NIGHT_RECORDS), line.repeat(5000)).unwrap();
+        fs::write(home.path().join(EARLIER_NIGHTS), &line).unwrap();
+        let attachment = Attachment::collect(home.path()).unwrap();
+        let sizes = GROWING.map(|name| attachment.get(name).unwrap().len());
+        assert_eq!(sizes, [GROWING_BYTES / 1000 * 1000, 1000]);
+    }
+
+    #[test]
     fn attachment_is_a_leftover_only_without_its_backup() {
         let [home, place] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let target = Directory::new(place.path());

@@ -31,6 +31,7 @@ mod events;
 mod export;
 #[cfg(target_os = "linux")]
 mod ext4;
+mod fair;
 mod fast_clock;
 #[cfg(feature = "s3")]
 mod fault;

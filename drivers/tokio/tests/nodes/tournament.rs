@@ -1,6 +1,8 @@
 //! A tournament with real processes. Its score and the host's decisions have unit tests.
 
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_host::api::night::Claim;
+use bitcraps_host::api::{GameView, OperationRequest, night_records};
+use bitcraps_tokio::data_dir::DataDir;
 use serde_json::{Value, json};
 
 use crate::cli::{answer, fails};
@@ -9,7 +11,7 @@ use crate::contest::{arguments, game_when, start};
 use crate::night::Terminal;
 
 /// Bets `stake` on the pass line, and rolls until that is decided.
-async fn play_come_out(player: &Terminal, stake: u64) {
+pub(crate) async fn play_come_out(player: &Terminal, stake: u64) {
     let table = 1;
     let round = player.client.table(table).await.unwrap().round;
     let bet = OperationRequest::Bet { table, round, bet: "pass".into(), amount: stake };
@@ -100,6 +102,9 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     anna.catches_up_with(&host).await;
     play_come_out(&anna, 10).await;
     idle.process.kill().await.unwrap();
+    // With two of three offline, only the host can let Anna play on.
+    game_when(&host, &own, |game| game.paused).await;
+    host.runs(&["game", "resume"]).await;
     until("only Anna is seated", async || {
         (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
     })
@@ -129,4 +134,66 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     let stored = answer(&host.home, &["--json", "standings", "--night", "1"]).await;
     let stored: Value = serde_json::from_str(&stored).unwrap();
     assert_eq!(scored(&stored["tonight"]), expected);
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn restored_host_takes_a_freed_seat_back_from_a_guest_and_is_not_accused() {
+    for has_backup in [true, false] {
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path();
+        let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1");
+        let mut host = start(directory, &arguments);
+        let (link, own) = (host.link().await, host.key().await);
+        let [anna, mut ben] =
+            ["anna", "ben"].map(|name| Terminal::join(directory, name, &link, &["--light"]));
+        for guest in [&anna, &ben] {
+            guest.prints("your name is").await;
+            guest.runs(&["sit", "1"]).await;
+        }
+        let (nights, records) = (host.home.join("nights"), host.home.join("night-records"));
+        let backup = std::fs::read(&nights).unwrap();
+        host.runs(&["game", "start"]).await;
+        ben.catches_up_with(&host).await;
+        ben.runs(&["bet", "pass", "10"]).await;
+        ben.process.kill().await.unwrap();
+        until("Ben's seat is freed", async || {
+            (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
+        })
+        .await;
+        anna.catches_up_with(&host).await;
+        play_come_out(&anna, 10).await;
+        let scores =
+            |game: &GameView| game.tournament().map(|own| (own.played, own.scores.clone()));
+        let has_played = |game: &GameView| scores(game).is_some_and(|(played, _)| played == 1);
+        let before = scores(&game_when(&host, &own, has_played).await);
+        assert!(before.iter().flat_map(|(_, all)| all.values()).all(|score| score.missed == 0));
+        let round = host.client.table(1).await.unwrap().round;
+        until("Anna has the latest record", async || {
+            let stored = night_records::load(&DataDir::new(&anna.home)).unwrap().pop()?;
+            (stored.dossier.latest().next_roll == round).then_some(())
+        })
+        .await;
+
+        host.process.kill().await.unwrap();
+        std::fs::remove_file(&records).unwrap();
+        std::fs::remove_file(&nights).unwrap();
+        if has_backup {
+            std::fs::write(&nights, backup).unwrap();
+        }
+        let host = start(directory, &arguments);
+        host.link().await;
+        game_when(&host, &own, |game| scores(game) == before).await;
+        host.runs(&["game", "start"]).await;
+        anna.catches_up_with(&host).await;
+        play_come_out(&anna, 25).await;
+        play_come_out(&anna, 50).await;
+        let is_final = |game: &GameView| game.score_check.as_ref().is_some_and(|own| own.is_final);
+        let (seen, signed) =
+            (game_when(&anna, &own, is_final).await, game_when(&host, &own, is_final).await);
+        assert_eq!(scores(&seen), scores(&signed));
+        let check = seen.score_check.unwrap();
+        assert_eq!(check.alarms, []);
+        assert!(matches!(check.claims[..], [Claim::FreedSeat { line: 10, .. }, ..]), "{check:?}");
+    }
 }
