@@ -28,6 +28,9 @@ use crate::wire::{Hash, List};
 const ASK_INTERVAL: Duration = Duration::from_secs(10);
 /// The most games that are followed for the driver, and for peers. The oldest gives way.
 const MAX_GAMES: usize = 8;
+/// The time for which a game that is followed for peers cannot give way. Each new one is asked about
+/// on every link, so two nodes could otherwise displace each other's games for ever.
+const MIN_RELAY_TIME: Duration = Duration::from_secs(60);
 /// The most games about which one link gets changes.
 const MAX_WATCHED: usize = 2 * MAX_GAMES;
 const MAX_LISTED: usize = 16_384;
@@ -62,8 +65,8 @@ pub(crate) struct Nights {
 #[derive(Clone, Copy, Debug)]
 struct Game {
     night: NightId,
-    /// Whether the driver follows it. Otherwise only a peer does.
-    is_own: bool,
+    /// The time since which it is followed for peers; `None` if the driver follows it.
+    relayed_since: Option<Time>,
     wants_earlier: bool,
 }
 
@@ -79,6 +82,8 @@ struct Link {
 struct Asked {
     started: BlockTime,
     at: Time,
+    /// Whether the latest request has had no response.
+    is_pending: bool,
     /// The earlier nights that the peer has and we lack, oldest first; `None` until it lists them.
     missing: Option<Vec<BlockTime>>,
 }
@@ -118,7 +123,11 @@ impl Nights {
     /// Follows a game's latest night for the driver.
     pub(crate) fn follow(&mut self, night: NightId, wants_earlier: bool) {
         self.archive.keep(night.host);
-        self.add_game(Game { night, is_own: true, wants_earlier });
+        self.add_game(Game { night, relayed_since: None, wants_earlier });
+        let own = self.games.iter().filter(|game| game.relayed_since.is_none());
+        if let Some(host) = own.rev().nth(MAX_GAMES).map(|oldest| oldest.night.host) {
+            self.remove_game(host);
+        }
     }
 
     /// Adds a dossier from the driver.
@@ -139,7 +148,7 @@ impl Nights {
             let mut is_new = false;
             let asked = asked.or_insert_with(|| {
                 is_new = true;
-                Asked { started: night.started, at: now, missing: None }
+                Asked { started: night.started, at: now, is_pending: true, missing: None }
             });
             if !is_new && asked.started == night.started && now < asked.at + ASK_INTERVAL {
                 continue;
@@ -148,7 +157,7 @@ impl Nights {
                 // The end of the night before may not have reached us.
                 (asked.started, asked.missing) = (night.started, None);
             }
-            asked.at = now;
+            (asked.at, asked.is_pending) = (now, true);
             let wants_list = wants_earlier && asked.missing.is_none();
             self.request(link, night, wants_list);
             self.request_earlier(link, night.host);
@@ -158,6 +167,7 @@ impl Nights {
     /// Responds to a request. `latest` is the game's latest night on the chain, if it has one.
     pub(crate) fn on_ask(
         &mut self,
+        now: Time,
         link: LinkId,
         (night, theirs, wants_list): (NightId, Option<Hash>, bool),
         latest: Option<NightId>,
@@ -169,9 +179,7 @@ impl Nights {
             if watched.len() > MAX_WATCHED {
                 watched.pop_front();
             }
-            if !self.games.iter().any(|game| game.is_own && game.night.host == night.host) {
-                self.add_game(Game { night: latest, is_own: false, wants_earlier: false });
-            }
+            self.relay(now, latest);
         }
         let own = self.archive.get(night);
         let held = own.map(Dossier::hash);
@@ -183,19 +191,24 @@ impl Nights {
         NightMessage::Answer { night, held, dossier, nights }
     }
 
-    /// Handles a response or an update. Those about other games are ignored.
+    /// Handles a response or an update. Those about other games are ignored, and so are those about
+    /// nights that have not begun, with which a host could displace the real ones.
     pub(crate) fn on_records(
         &mut self,
         link: LinkId,
         message: NightMessage,
     ) -> Result<(), SignatureError> {
-        let is_followed = |host| self.games.iter().any(|game| game.night.host == host);
+        let is_followed = |NightId { host, started }| {
+            self.games.iter().any(|game| game.night.host == host && started <= game.night.started)
+        };
         match message {
-            NightMessage::Update(dossier) if is_followed(dossier.night().host) => {
+            NightMessage::Update(dossier) if is_followed(dossier.night()) => {
                 self.merge(&dossier, Some(link))?;
             }
-            NightMessage::Answer { night, held, dossier, nights } if is_followed(night.host) => {
-                if let Some(dossier) = dossier {
+            NightMessage::Answer { night, held, dossier, nights } => {
+                if let Some(dossier) = dossier
+                    && is_followed(night)
+                {
                     if dossier.night() != night {
                         return Err(SignatureError);
                     }
@@ -203,7 +216,7 @@ impl Nights {
                 }
                 self.on_answer(link, night, held, nights.as_deref());
             }
-            NightMessage::Ask { .. } | NightMessage::Answer { .. } | NightMessage::Update(_) => {}
+            NightMessage::Ask { .. } | NightMessage::Update(_) => {}
         }
         Ok(())
     }
@@ -217,19 +230,34 @@ impl Nights {
         core::mem::take(&mut self.outbox)
     }
 
+    /// Follows a game for a peer, unless the driver does, or there is no room.
+    fn relay(&mut self, now: Time, night: NightId) {
+        let known = self.games.iter().find(|game| game.night.host == night.host);
+        let since = match known {
+            Some(Game { relayed_since: None, .. }) => return,
+            Some(Game { relayed_since: Some(since), .. }) => *since,
+            None => now,
+        };
+        let relayed = || self.games.iter().filter(|game| game.relayed_since.is_some());
+        if known.is_none() && relayed().count() >= MAX_GAMES {
+            let is_old = |since: Time| since + MIN_RELAY_TIME <= now;
+            let oldest = relayed().find(|game| game.relayed_since.is_some_and(is_old));
+            let Some(host) = oldest.map(|game| game.night.host) else { return };
+            self.remove_game(host);
+        }
+        self.add_game(Game { night, relayed_since: Some(since), wants_earlier: false });
+    }
+
     fn add_game(&mut self, game: Game) {
-        let host = game.night.host;
-        self.games.retain(|other| other.night.host != host);
+        self.games.retain(|other| other.night.host != game.night.host);
         self.games.push_back(game);
-        let is_alike = |other: &Game| other.is_own == game.is_own;
-        if self.games.iter().filter(|other| is_alike(other)).count() > MAX_GAMES
-            && let Some(index) = self.games.iter().position(is_alike)
-            && let Some(oldest) = self.games.remove(index)
-        {
-            self.archive.release(oldest.night.host);
-            for link in self.links.values_mut() {
-                link.asked.remove(&oldest.night.host);
-            }
+    }
+
+    fn remove_game(&mut self, host: PeerId) {
+        self.games.retain(|game| game.night.host != host);
+        self.archive.release(host);
+        for link in self.links.values_mut() {
+            link.asked.remove(&host);
         }
     }
 
@@ -243,6 +271,7 @@ impl Nights {
         // Only a peer that was asked has shown that it reads these messages.
         let asked = self.links.get_mut(&link).and_then(|link| link.asked.get_mut(&night.host));
         let Some(asked) = asked else { return };
+        let is_latest = night.started == asked.started && core::mem::take(&mut asked.is_pending);
         let mut is_progress = false;
         if let Some(listed) = listed
             && asked.missing.is_none()
@@ -257,7 +286,9 @@ impl Nights {
         if let Some(missing) = &mut asked.missing {
             is_progress |= missing.pop_if(|started| *started == night.started).is_some();
         }
+        // A few bytes must not fetch a dossier again and again.
         if let Some(own) = self.archive.get(night)
+            && (is_latest || is_progress)
             && Some(own.hash()) != held
         {
             self.outbox.push((link, NightMessage::Update(Box::new(own.clone()))));

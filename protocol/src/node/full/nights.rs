@@ -64,7 +64,7 @@ impl Node {
         if let NightMessage::Ask { night, held, wants_list } = message {
             let game = self.state().game(&night.host);
             let latest = game.map(|game| NightId { started: game.started, ..night });
-            let answer = self.nights.on_ask(link, (night, held, wants_list), latest);
+            let answer = self.nights.on_ask(self.now, link, (night, held, wants_list), latest);
             let answer = Extension::Night(answer).encode();
             self.charge_bytes(link, answer.len());
             self.send(link, Lane::Sync, true, answer);
