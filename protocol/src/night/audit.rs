@@ -50,6 +50,8 @@ pub struct Audit {
     round: Option<u64>,
     /// Whether the closed table has had no roll after ours.
     has_all_rolls: bool,
+    /// Whether the closed table lacks the wanted roll, although the record has it.
+    lacks_signed_roll: bool,
     /// Whether the rolls were fetched again because they did not match the latest record.
     has_refetched: bool,
 }
@@ -68,13 +70,14 @@ impl Audit {
     /// Starts the check of a verified dossier. `round` is as in [`Self::set_round`].
     pub fn new(dossier: Dossier, round: Option<u64>) -> Self {
         let mut audit = Self {
-            own: dossier.latest().before_first_roll(),
+            own: binding(&dossier).before_first_roll(),
             dossier,
             rolls: BTreeMap::new(),
             comparison: Comparison::Pending,
             differences: Vec::new(),
             round,
             has_all_rolls: false,
+            lacks_signed_roll: false,
             has_refetched: false,
         };
         audit.score_again();
@@ -97,7 +100,7 @@ impl Audit {
         if *dossier == self.dossier {
             return;
         }
-        let (before, now) = (self.dossier.latest(), dossier.latest());
+        let (before, now) = (binding(&self.dossier), binding(dossier));
         if before.table != now.table {
             self.rolls.clear();
         }
@@ -107,6 +110,8 @@ impl Audit {
             self.rolls.split_off(&first);
             self.has_refetched = false;
         }
+        // This node may have left the undone rolls only after the last attempt.
+        self.has_refetched &= before.is_final() || !now.is_final();
         self.dossier = dossier.clone();
         self.has_all_rolls = false;
         self.score_again();
@@ -115,6 +120,7 @@ impl Audit {
     /// Notes the round of the record's table; `None` once it has closed, or another night has begun.
     pub fn set_round(&mut self, round: Option<u64>) {
         self.has_all_rolls &= round == self.round;
+        self.lacks_signed_roll &= round.is_none();
         self.round = round;
         // A restore has undone these.
         if round.is_some_and(|round| !self.rolls.split_off(&round).is_empty()) {
@@ -135,6 +141,7 @@ impl Audit {
         if self.wanted_roll() != Some(roll.round) {
             return;
         }
+        self.lacks_signed_roll = false;
         self.own.add_roll(&roll);
         self.rolls.insert(roll.round, roll);
         self.compare();
@@ -144,7 +151,9 @@ impl Audit {
     /// Notes that the wanted roll was not found. If it should exist, it stays wanted, and the driver
     /// tries again later.
     pub fn note_missing_roll(&mut self) {
-        self.has_all_rolls = self.round.is_none() && self.comparison != Comparison::Pending;
+        let is_signed = self.comparison == Comparison::Pending;
+        self.has_all_rolls = self.round.is_none() && !is_signed;
+        self.lacks_signed_roll = self.round.is_none() && is_signed;
     }
 
     /// Whether the latest record's rolls are all verified, and are those that the host has scored.
@@ -152,12 +161,18 @@ impl Audit {
         self.comparison == Comparison::Same
     }
 
-    /// Returns the scores and the verdict; `None` if the host has cancelled the tournament. A
-    /// `witness` checks the claims about its own seat.
+    pub(super) fn has_no_rolls(&self) -> bool {
+        self.rolls.is_empty()
+    }
+
+    /// Returns the scores and the verdict; `None` if the host has cancelled the tournament before a
+    /// roll of this chain. A `witness` checks the claims about its own seat.
     pub fn report(&self, witness: Option<&SeatWitness>) -> Option<Report> {
-        let record = self.dossier.latest();
+        let record = binding(&self.dossier);
         let conflict = self.dossier.conflict();
-        if record.stage == Stage::Cancelled && conflict.is_none() {
+        let is_cancelled = self.dossier.latest().stage == Stage::Cancelled;
+        let was_played = record.has_rolls() && self.has_same_rolls();
+        if is_cancelled && !was_played && conflict.is_none() {
             return None;
         }
         let mut alarms = Vec::from_iter(conflict.map(|change| Alarm::Conflict { change }));
@@ -165,12 +180,16 @@ impl Audit {
         let mut claims = self.rulings(witness, &mut alarms);
         let is_up_to_date =
             self.own.is_over() || self.own.next_roll >= self.round.or(Some(u64::MAX));
-        let is_computed =
-            self.comparison != Comparison::Pending || is_up_to_date || !self.differences.is_empty();
+        // The host must not get its own scores shown by signing rolls that do not exist.
+        let is_computed = self.comparison != Comparison::Pending
+            || is_up_to_date
+            || !self.differences.is_empty()
+            || (self.lacks_signed_roll && !self.has_no_rolls());
         let mut tournament = if is_computed { self.own.clone() } else { record.as_signed() };
         tournament.has_ended = record.is_final() || self.has_all_rolls;
         claims.extend(self.doubts(&tournament, alarms.is_empty()));
         let is_final = record.is_final()
+            && !is_cancelled
             && self.has_same_rolls()
             && self.own.next_roll == Some(record.next_roll)
             && self.wanted_roll().is_none();
@@ -180,7 +199,7 @@ impl Audit {
 
     /// Lists the rulings that affect a score, and adds the witness's objections to `alarms`.
     fn rulings(&self, witness: Option<&SeatWitness>, alarms: &mut Vec<Alarm>) -> Vec<Claim> {
-        let record = self.dossier.latest();
+        let record = binding(&self.dossier);
         let mut claims = Vec::new();
         for ruling in record.rulings.iter() {
             let roll = ruling.roll;
@@ -191,7 +210,11 @@ impl Audit {
                         continue;
                     }
                     // Until then, the host may correct it, and a restore may have undone it.
-                    if roll < record.next_roll && self.has_same_rolls() {
+                    let is_settled = roll < record.next_roll && self.has_same_rolls();
+                    // A restore that the witness has missed may have undone its bet.
+                    let mut restarts = record.restarts.iter().skip(1);
+                    let may_be_undone = line == 0 && restarts.any(|restart| restart.roll <= roll);
+                    if is_settled && !may_be_undone {
                         alarms.extend(witness.and_then(|own| own.objection(player, roll, line)));
                     }
                     if line != 0 {
@@ -211,8 +234,14 @@ impl Audit {
 
     /// Lists what is unproved about the end and the record as a whole.
     fn doubts(&self, shown: &Tournament, has_no_alarm: bool) -> Vec<Claim> {
-        let record = self.dossier.latest();
+        let record = binding(&self.dossier);
         let mut claims = Vec::new();
+        if record.terms.first_roll > 1 {
+            claims.push(Claim::LateStart { roll: record.terms.first_roll });
+        }
+        if self.lacks_signed_roll && self.comparison == Comparison::Pending {
+            claims.extend(self.own.next_roll.map(|roll| Claim::MissingRolls { roll }));
+        }
         let has_closed = self.rolls.values().any(|roll| roll.ends_last_hand);
         if record.is_final() && !shown.is_over() && !has_closed {
             claims.push(Claim::EarlyEnd { played: shown.played });
@@ -223,7 +252,8 @@ impl Audit {
         if self.comparison == Comparison::Different {
             claims.push(Claim::OtherRolls);
         }
-        let change = self.dossier.superseded().and_then(|earlier| record.change_from(earlier));
+        let latest = self.dossier.latest();
+        let change = self.dossier.superseded().and_then(|earlier| latest.change_from(earlier));
         if has_no_alarm || change != self.dossier.conflict() {
             claims.extend(change.map(|change| Claim::Changed { change }));
         }
@@ -232,7 +262,7 @@ impl Audit {
 
     /// Whether a roll belongs to the tournament. The next night may have kept the table.
     fn counts(&self, roll: u64) -> bool {
-        let record = self.dossier.latest();
+        let record = binding(&self.dossier);
         match record.stage {
             Stage::Running | Stage::Ended => true,
             Stage::Abandoned => roll < record.next_roll,
@@ -242,7 +272,7 @@ impl Audit {
 
     /// Scores the known rolls under the latest record, and drops those that do not count.
     fn score_again(&mut self) {
-        self.own = self.dossier.latest().before_first_roll();
+        self.own = binding(&self.dossier).before_first_roll();
         self.comparison = Comparison::Pending;
         self.compare();
         let mut known = core::mem::take(&mut self.rolls);
@@ -259,7 +289,7 @@ impl Audit {
 
     /// Compares our scores with the host's, once we have scored the same number of rolls.
     fn compare(&mut self) {
-        let record = self.dossier.latest();
+        let record = binding(&self.dossier);
         let has_arrived = self.own.next_roll >= Some(record.next_roll) || self.own.is_over();
         if self.comparison != Comparison::Pending || !has_arrived {
             return;
@@ -279,6 +309,14 @@ impl Audit {
             self.rolls.clear();
             self.score_again();
         }
+    }
+}
+
+/// Returns the record to check. Cancelling does not undo a tournament that has been played.
+fn binding(dossier: &Dossier) -> &Record {
+    match dossier.superseded() {
+        Some(played) if dossier.latest().stage == Stage::Cancelled && played.has_rolls() => played,
+        Some(_) | None => dossier.latest(),
     }
 }
 

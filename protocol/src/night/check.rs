@@ -114,6 +114,16 @@ pub enum Claim {
     },
     /// The record is about other rolls than this node's, so the host's scores cannot be compared.
     OtherRolls,
+    /// The table had rolls before the tournament's first, as it has if an earlier night used it.
+    LateStart {
+        /// The first roll that counts.
+        roll: u64,
+    },
+    /// The table has closed, and the record has rolls for which this node finds no receipt.
+    MissingRolls {
+        /// The first of them.
+        roll: u64,
+    },
 }
 
 /// Returns the name of the player with a key.
@@ -197,6 +207,12 @@ impl Claim {
             Self::OtherRolls => {
                 "The host's record is about other rolls than these, as happens after a restore."
                     .into()
+            }
+            Self::LateStart { roll } => {
+                format!("The tournament began with roll {roll} of its table.")
+            }
+            Self::MissingRolls { roll } => {
+                format!("The host's record includes roll {roll}, but no receipt of it was found.")
             }
         }
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Change, NightId, Record, SignedRecord};
+use super::{Change, ChangeKind, NightId, Record, SignedRecord};
 use crate::identity::{NetworkId, SignatureError};
 use crate::wire::{DecodeError, Hash, decode, encode};
 
@@ -13,9 +13,9 @@ use crate::wire::{DecodeError, Hash, decode, encode};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dossier {
     latest: SignedRecord,
-    /// The newest earlier record that `latest` contradicts, as it may after a restore.
+    /// An earlier record that `latest` contradicts, as it may after a restore.
     superseded: Option<Box<SignedRecord>>,
-    /// Two records that no honest host signs, the earlier first. They are never dropped.
+    /// Two records that no honest host signs, the earlier first. Only another such pair replaces them.
     conflict: Option<Box<[SignedRecord; 2]>>,
 }
 
@@ -59,7 +59,8 @@ impl Dossier {
         self.latest.record()
     }
 
-    /// Returns the newest earlier record that the latest contradicts.
+    /// Returns an earlier record that the latest contradicts: one with other terms if there is any,
+    /// and otherwise the newest.
     pub fn superseded(&self) -> Option<&Record> {
         self.superseded.as_deref().map(SignedRecord::record)
     }
@@ -83,7 +84,7 @@ impl Dossier {
         let mut records = Vec::from_iter(self.records().chain(other.records()));
         records.sort_by_key(|signed| signed.order());
         records.dedup();
-        let merged = Self::of(&records, self.conflict().and(self.conflict.clone()));
+        let merged = Self::of(&records);
         let is_news = merged != *self;
         *self = merged;
         is_news
@@ -105,20 +106,22 @@ impl Dossier {
         [&self.latest].into_iter().chain(self.superseded.as_deref()).chain(conflict)
     }
 
-    /// Chooses among `records`, which are in order.
-    fn of(records: &[&SignedRecord], conflict: Option<Box<[SignedRecord; 2]>>) -> Self {
+    /// Chooses among `records`, which are in order. The choice depends on nothing else, so nodes
+    /// that exchange their dossiers end up with the same.
+    fn of(records: &[&SignedRecord]) -> Self {
         let (&latest, earlier) = records.split_last().expect("a dossier has a record");
-        let is_contradicted =
-            |old: &&&SignedRecord| latest.record().change_from(old.record()).is_some();
-        let superseded = earlier.iter().rfind(is_contradicted).map(|&old| Box::new(old.clone()));
-        let conflict = conflict.or_else(|| {
-            let mut pairs = (1..records.len()).flat_map(|later| {
-                (0..later).map(move |earlier| [records[earlier], records[later]])
-            });
-            let pair =
-                pairs.find(|[old, new]| new.record().conflict_with(old.record()).is_some())?;
-            Some(Box::new(pair.map(SignedRecord::clone)))
+        let contradicted = earlier.iter().filter_map(|&old| {
+            // A small change must not displace a change of the terms.
+            let has_other_terms =
+                latest.record().change_from(old.record())?.kind == ChangeKind::Terms;
+            Some(((has_other_terms, has_other_terms && old.record().has_rolls()), old))
         });
+        let superseded = contradicted.max_by_key(|(weight, _)| *weight);
+        let superseded = superseded.map(|(_, old)| Box::new(old.clone()));
+        let mut pairs = (1..records.len())
+            .flat_map(|later| (0..later).map(move |earlier| [records[earlier], records[later]]));
+        let conflict = pairs.find(|[old, new]| new.record().conflict_with(old.record()).is_some());
+        let conflict = conflict.map(|pair| Box::new(pair.map(SignedRecord::clone)));
         Self { latest: latest.clone(), superseded, conflict }
     }
 }

@@ -138,6 +138,11 @@ impl Record {
         matches!(self.stage, Stage::Ended | Stage::Abandoned)
     }
 
+    /// Whether the scores include a roll.
+    pub(super) const fn has_rolls(&self) -> bool {
+        self.next_roll > self.terms.first_roll && !matches!(self.stage, Stage::Cancelled)
+    }
+
     /// Returns the tournament with the host's scores, which are not checked.
     pub fn as_signed(&self) -> Tournament {
         let mut tournament = self.before_first_roll();

@@ -68,7 +68,15 @@ impl SeatWitness {
 
     /// Returns the alarm if the host claims another `line` for this witness's player.
     pub(super) fn objection(&self, player: PeerId, roll: u64, line: i64) -> Option<Alarm> {
-        let seen = (*self.lines.get(&roll)?)?;
+        let (round, seen) = self.lines.range(..=roll).next_back()?;
+        let mut seen = (*seen)?;
+        if *round < roll {
+            // The device has made no bet since, and only Don't pass can stay up for another come-out.
+            if seen < 0 || Some(roll) > self.round {
+                return None;
+            }
+            seen = 0;
+        }
         let is_wrong = player == self.player && seen != line;
         is_wrong.then_some(Alarm::WrongSeat { roll, signed: line, seen })
     }
