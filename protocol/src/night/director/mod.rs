@@ -118,6 +118,9 @@ struct Tonight {
     unseating: Unseating,
     #[serde(skip_serializing_if = "Option::is_none")]
     recording: Option<Recording>,
+    /// Whether a night without a recording has had all the rolls of its closed table.
+    #[serde(skip)]
+    is_scored: bool,
 }
 
 /// The reason for a step.
@@ -199,15 +202,14 @@ impl Director {
             self.settings = options;
             return;
         }
-        let changed = |now: Option<u32>, before| now.filter(|_| now != before);
+        let changed = |now: Option<u32>, before| if now == before { None } else { now };
         if let Some(rolls) = changed(options.rolls, before.rolls) {
             self.settings.rolls = Some(rolls);
         }
         self.settings.rebuys = changed(options.rebuys, before.rebuys).or(self.settings.rebuys);
-        self.settings.tournament =
-            changed(options.tournament, before.tournament).or(self.settings.tournament);
-        if options.is_fair != before.is_fair && options.tournament.is_some() {
-            self.settings.is_fair = options.is_fair;
+        let kind = (options.tournament, options.is_fair);
+        if options.tournament.is_some() && kind != (before.tournament, before.is_fair) {
+            (self.settings.tournament, self.settings.is_fair) = kind;
         }
         if options.bots != before.bots {
             self.settings.bots = options.bots;
@@ -217,6 +219,7 @@ impl Director {
     /// Returns the actions that are due. Fails only for a choice of the host, which is ignored.
     pub fn handle(&mut self, scene: &Scene, input: Input) -> Result<Vec<Action>, ChoiceError> {
         self.note_restart(scene);
+        self.note_restore(scene);
         self.observe(scene);
         // The record must not change without its revision, even if the choice is refused.
         self.revise();
@@ -254,6 +257,10 @@ impl Director {
     /// Adds the results in `lost`, an earlier state that a restore lacked.
     pub fn recover(&mut self, lost: &Self) {
         self.season_bettors.extend(lost.season_bettors.iter().cloned());
+        let last = |own: &Self| {
+            own.earlier.back().map(|night| (night.started_ms, night.tournament.clone()))
+        };
+        let recorded = last(self);
         for night in lost.results() {
             // A restore can reopen tonight's table, but not that of an earlier night.
             let is_earlier = night.started_ms != self.tonight.results.started_ms;
@@ -264,7 +271,11 @@ impl Director {
                     own.closed.clone_from(&night.closed);
                     own.contenders.clone_from(&night.contenders);
                     own.received.clone_from(&night.received);
-                    own.tournament.clone_from(&night.tournament);
+                    if is_earlier {
+                        own.tournament.clone_from(&night.tournament);
+                    } else {
+                        self.recover_tournament(night.tournament.as_ref());
+                    }
                 } else if own.closed.is_none() && own.contenders.is_none() {
                     // The next step drops them if the count is not over.
                     own.contenders.clone_from(&night.contenders);
@@ -273,6 +284,10 @@ impl Director {
                 let index = self.earlier.partition_point(|own| own.started_ms < night.started_ms);
                 self.earlier.insert(index, night.clone());
             }
+        }
+        // The recording belongs to the results that were replaced.
+        if last(self) != recorded {
+            self.previous = None;
         }
     }
 
@@ -398,7 +413,7 @@ impl Director {
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
         let contest = Contest::begin(scene, self.carryover.take());
         let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
-        self.abandon_tournament();
+        self.abandon_tournament(scene);
         let Tonight { results: ended, recording, .. } =
             core::mem::replace(&mut self.tonight, tonight);
         self.previous = recording;
@@ -627,6 +642,12 @@ impl Director {
         let has_expired = hold.until_ms.is_none_or(|until_ms| now_ms >= until_ms);
         tonight.is_rest_waived |= is_rest && has_expired;
         tonight.is_hold_over |= has_expired || (is_rest && !may_rest);
+        // Resuming first would give the remaining guest a roll.
+        let must_rest = may_rest && !tonight.is_rest_waived && tonight.results.tournament.is_some();
+        if tonight.is_hold_over && must_rest {
+            tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
+            tonight.is_hold_over = false;
+        }
         tonight.is_hold_over.then_some(Action::Resume)
     }
 

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Director, Lobby, Scene, Table};
+use super::{Director, Lobby, Scene, Table, Tonight};
 use crate::chain::TableId;
 use crate::identity::PeerId;
 use crate::night::record::MAX_RESTARTS;
@@ -46,41 +46,35 @@ impl Director {
     /// is none. If its node is busy, it can take the step first.
     pub fn wanted_roll(&mut self, scene: &Scene) -> Option<(TableId, u64)> {
         self.note_restart(scene);
-        let is_tonight = scene.started_ms == self.tonight.results.started_ms;
-        let recording = &mut self.tonight.recording;
-        let tournament = self.tonight.results.tournament.as_mut()?;
+        self.note_restore(scene);
+        if let Some((recording, tournament)) = self.unfinished() {
+            if !tournament.is_over() {
+                return Some((TableId(recording.table), tournament.next_roll?));
+            }
+            tournament.has_ended = true;
+        }
+        let (is_tonight, round) = (self.is_tonight(scene), self.open_round(scene));
+        let Tonight { recording, results, is_scored, .. } = &mut self.tonight;
+        let tournament = results.tournament.as_mut()?;
         let table = match recording {
             Some(recording) if !is_tonight && recording.table != scene.table_id => recording.table,
             // The next night has kept the table, so its rolls cannot be told apart.
             _ if !is_tonight => return None,
             _ => scene.table_id,
         };
-        let round = if is_tonight { scene.table.as_ref().map(|table| table.round) } else { None };
-        // A restore has undone a roll, or the close.
-        if let Some(round) = round
-            && (tournament.next_roll > Some(round) || tournament.has_ended)
-        {
-            tournament.rewind(self.tonight.first_round, round);
-            if let Some(recording) = recording {
-                recording.restart(scene.now_ms, round);
-                recording.ruled_until = round;
-                // The rolls may yet come back from a friend's node, with the rulings just dropped.
-                recording.known.clear();
-            }
-        }
         let next = tournament.next_roll?;
         if tournament.is_over() && round.is_none() && recording.is_some() {
             tournament.has_ended = true;
         }
-        let is_due = !tournament.is_over() && !tournament.has_ended;
+        *is_scored &= round.is_none();
+        let is_due = !tournament.is_over() && !tournament.has_ended && !*is_scored;
         (is_due && round.is_none_or(|round| next < round)).then_some((TableId(table), next))
     }
 
     /// Scores the wanted roll, from a verified receipt.
     pub fn add_roll(&mut self, scene: &Scene, roll: &Roll) {
-        let may_rule = self.may_rule();
-        let Some(tournament) = &mut self.tonight.results.tournament else { return };
-        if may_rule {
+        let Some((recording, tournament)) = self.being_scored() else { return };
+        if may_rule(recording.as_deref(), tournament) {
             for key in roll.turns.keys() {
                 tournament.set_excluded(key, !scene.may_compete(key));
             }
@@ -91,20 +85,19 @@ impl Director {
     /// Notes that the node has no receipt for the wanted roll. Returns whether the roll is lost,
     /// which the host should be told; otherwise the table has closed before it.
     pub fn note_missing_roll(&mut self, scene: &Scene) -> bool {
-        let is_open = scene.table.is_some() && scene.started_ms == self.tonight.results.started_ms;
-        let may_rule = self.may_rule();
-        let Some(tournament) = &mut self.tonight.results.tournament else { return false };
-        let roll = tournament.next_roll.unwrap_or_default();
+        let is_open = self.open_round(scene).is_some() && self.unfinished().is_none();
+        let Some((mut recording, tournament)) = self.being_scored() else { return false };
+        if let Some(recording) = &mut recording {
+            recording.stop_scoring_again(scene.now_ms, tournament);
+        }
         if is_open {
             // Waiting for blocks that this node never had would stop the tournament for good.
             tournament.lose_roll();
-        } else {
+        } else if recording.is_some() {
             tournament.has_ended = true;
-        }
-        if !may_rule && let Some(recording) = &mut self.tonight.recording {
-            // Earlier records have scored this roll.
-            recording.restart(scene.now_ms, roll);
-            recording.ruled_until = roll;
+        } else {
+            // A night from release 0.7.0 keeps its places, which `has_ended` could change.
+            self.tonight.is_scored = true;
         }
         is_open
     }
@@ -121,20 +114,15 @@ impl Director {
     /// something that this state has lost. The driver then runs an [`Audit`] of that record alone,
     /// and passes it to [`recover_from`](Self::recover_from).
     pub fn hear(&mut self, scene: &Scene, record: &Record) -> bool {
-        let started_ms = record.night.started.as_millis();
-        if started_ms != scene.started_ms || started_ms != self.tonight.results.started_ms {
+        if record.night.started.as_millis() != scene.started_ms || !self.is_tonight(scene) {
             return false;
         }
         let has_rolls = scene.table.as_ref().is_none_or(|table| table.round >= record.next_roll);
         let Some(recording) = &mut self.tonight.recording else { return has_rolls };
-        let author = record.restarts.last().map_or(0, |restart| restart.id);
-        if recording.known.get(&author) >= Some(&record.revision) {
+        if recording.known.get(&author(&record.restarts)) >= Some(&record.revision) {
             return false;
         }
-        // Nodes keep the highest revision, so the next one must be above this.
-        if recording.revision <= record.revision {
-            (recording.revision, recording.content) = (record.revision, 0);
-        }
+        recording.pass(record.revision);
         has_rolls
     }
 
@@ -142,43 +130,49 @@ impl Director {
     /// a restore has undone its rolls. The audit must want no further roll of that record.
     pub fn recover_from(&mut self, scene: &Scene, audit: &Audit) {
         let record = audit.dossier().latest();
-        let first_roll = record.terms.first_roll;
         // Without a roll, the host may have chosen other terms since.
-        let is_binding = record.next_roll > first_roll || self.tonight.recording.is_none();
-        let is_usable = audit.has_same_rolls() && record.stage != Stage::Cancelled;
+        let is_binding = record.has_rolls() || self.tonight.recording.is_none();
+        // A host without its file starts the tournament again, which must not replace the first.
+        let is_second_start =
+            self.tournament().is_some() && self.tonight.first_round < record.terms.first_roll;
+        let is_usable =
+            audit.has_same_rolls() && record.stage != Stage::Cancelled && !is_second_start;
         if is_usable && (is_binding || self.has_terms(record.terms)) {
             self.adopt(scene, record);
+        } else if scene.table.is_none() && audit.has_no_rolls() && self.lacks_blocks_of(record) {
+            // Nothing can be scored again, and the host can trust its own signature.
+            let mut tournament = record.as_signed();
+            tournament.has_ended = true;
+            self.continue_with(scene, record.terms, tournament, 0);
         }
         let recording = self.tonight.recording.get_or_insert_with(|| {
             // The night is an ordinary one now, which cancels that tournament.
             let mut recording = Recording::new(scene, record.terms);
-            recording.restart(scene.now_ms, first_roll);
+            recording.restart(scene.now_ms, record.terms.first_roll);
             recording
         });
-        if recording.revision <= record.revision {
-            (recording.revision, recording.content) = (record.revision, 0);
-        }
-        recording.remember(record.restarts.last().map_or(0, |restart| restart.id), record.revision);
+        recording.pass(record.revision);
+        recording.remember(author(&record.restarts), record.revision);
     }
 
     /// Notes new terms, before the first roll.
     pub(super) fn record_terms(&mut self, scene: &Scene) {
-        let first_roll = self.tonight.first_round;
-        let recording = &mut self.tonight.recording;
-        if let Some(tournament) = &self.tonight.results.tournament {
-            let terms = tournament.terms(first_roll);
-            recording.get_or_insert_with(|| Recording::new(scene, terms)).terms = terms;
+        let Tonight { recording, results, first_round, .. } = &mut self.tonight;
+        let terms = results.tournament.as_ref().map(|tournament| tournament.terms(*first_round));
+        if recording.is_none() {
+            *recording = terms.map(|terms| Recording::new(scene, terms));
         }
-        if let Some(recording) = recording {
-            recording.restart(scene.now_ms, first_roll);
-        }
+        let Some(recording) = recording else { return };
+        // The earlier terms may have had another first roll.
+        recording.restart(scene.now_ms, recording.terms.first_roll.min(*first_round));
+        recording.terms = terms.unwrap_or(recording.terms);
+        recording.ruled_until = 0;
     }
 
     /// Drops the scores of those who are no longer invited, and notes who is banned.
     pub(super) fn follow_members(&mut self, scene: &Scene, table: &Table) {
-        let may_rule = self.may_rule();
         let Some(tournament) = &mut self.tonight.results.tournament else { return };
-        if !may_rule || tournament.has_ended {
+        if !may_rule(self.tonight.recording.as_ref(), tournament) || tournament.has_ended {
             return;
         }
         let outsiders = tournament.scores.keys().filter(|key| !scene.may_compete(key));
@@ -190,86 +184,164 @@ impl Director {
         tournament.banned = tournament.scores.keys().filter(is_banned).cloned().collect();
     }
 
-    /// Ends the tournament of a night that another has followed.
-    pub(super) fn abandon_tournament(&mut self) {
+    /// Ends the tournament of a night whose table the next one has kept. At another table, the
+    /// remaining rolls can still be scored.
+    pub(super) fn abandon_tournament(&mut self, scene: &Scene) {
         if let Some(tournament) = &mut self.tonight.results.tournament
             && let Some(recording) = &mut self.tonight.recording
+            && recording.table == scene.table_id
+            && !tournament.has_ended
         {
-            recording.is_abandoned = !core::mem::replace(&mut tournament.has_ended, true);
-            recording.ruled_until = 0;
+            recording.stop_scoring_again(scene.now_ms, tournament);
+            (recording.is_abandoned, tournament.has_ended) = (true, true);
         }
         self.revise();
     }
 
-    /// Gives the record a new revision if it has changed. A night in its lobby has none yet.
-    pub(super) fn revise(&mut self) {
-        let is_waiting = self.lobby() == Lobby::Waiting;
-        let results = &self.tonight.results;
-        let Some(recording) = &mut self.tonight.recording else { return };
-        if recording.revision == 0 && (is_waiting || results.tournament.is_none()) {
-            return;
+    /// Takes over the tournament of the latest night from `lost`, which has closed too.
+    pub(super) fn recover_tournament(&mut self, lost: Option<&Tournament>) {
+        let own = &mut self.tonight.results.tournament;
+        if let Some(recording) = &mut self.tonight.recording {
+            // The record must stay about the rolls of this chain.
+            let hash = own.as_ref().map(Tournament::rolls_hash);
+            if own.as_ref() == lost || hash != lost.map(Tournament::rolls_hash) {
+                return;
+            }
+            recording.restart(author(&recording.restarts), recording.terms.first_roll);
         }
-        let Some(record) = recording.record(PeerId([0; 32]), results) else { return };
-        let Hash([first, second, third, fourth, ..]) =
-            Hash::of("bitcraps 2026 night revision", &Record { revision: 0, ..record });
-        let content = u32::from_le_bytes([first, second, third, fourth]);
-        if core::mem::replace(&mut recording.content, content) != content {
-            recording.revision = recording.revision.saturating_add(1);
-            let own = recording.restarts.last().map_or(0, |restart| restart.id);
-            recording.remember(own, recording.revision);
+        *own = lost.cloned();
+    }
+
+    /// Gives each record that has changed a new revision. A night in its lobby has none yet.
+    pub(super) fn revise(&mut self) {
+        if let Some((recording, results)) = self.previous.as_mut().zip(self.earlier.back())
+            && recording.revision > 0
+        {
+            recording.revise(results);
+        }
+        let has_started = self.lobby() != Lobby::Waiting && self.tournament().is_some();
+        if let Some(recording) = &mut self.tonight.recording
+            && (recording.revision > 0 || has_started)
+        {
+            recording.revise(&self.tonight.results);
         }
     }
 
     /// Notes a start of the program, whose stored state may be from a backup.
     pub(super) fn note_restart(&mut self, scene: &Scene) {
-        let tournament = self.tonight.results.tournament.as_ref();
-        if core::mem::take(&mut self.is_restarted)
-            && !tournament.is_some_and(|tournament| tournament.has_ended)
-            && let Some(recording) = &mut self.tonight.recording
-        {
-            let next = tournament.and_then(|tournament| tournament.next_roll);
-            let roll = next.unwrap_or(recording.terms.first_roll).max(recording.ruled_until);
-            recording.restart(scene.now_ms, roll);
+        if !core::mem::take(&mut self.is_restarted) {
+            return;
+        }
+        let previous = self.previous.as_mut().zip(self.earlier.back());
+        let tonight = self.tonight.recording.as_mut().zip(Some(&self.tonight.results));
+        for (recording, results) in previous.into_iter().chain(tonight) {
+            if let Some(Tournament { has_ended: false, next_roll: Some(roll), .. }) =
+                results.tournament
+            {
+                recording.restart(scene.now_ms, roll);
+            }
         }
     }
 
-    /// Whether the next roll is scored for the first time.
-    fn may_rule(&self) -> bool {
-        let next = self.tournament().and_then(|tournament| tournament.next_roll);
-        self.tonight.recording.as_ref().is_none_or(|own| next >= Some(own.ruled_until))
+    /// Scores again if a restore has undone a roll, or the close.
+    pub(super) fn note_restore(&mut self, scene: &Scene) {
+        let Some(round) = self.open_round(scene) else { return };
+        let Tonight { recording, results, first_round, .. } = &mut self.tonight;
+        let Some(tournament) = &mut results.tournament else { return };
+        let ruled_until = recording.as_ref().map_or(0, |recording| recording.ruled_until);
+        let reached = ruled_until.max(tournament.next_roll.unwrap_or_default());
+        if reached <= round.max(*first_round) && !tournament.has_ended {
+            return;
+        }
+        tournament.rewind(*first_round, round);
+        if let Some(recording) = recording {
+            // A table can have rolled on after the last come-out.
+            recording.ruled_until = reached.min(round);
+            recording.restart(scene.now_ms, recording.ruled_until);
+            // The rolls may yet come back from a friend's node, with the rulings just dropped.
+            recording.known.clear();
+        }
+    }
+
+    const fn is_tonight(&self, scene: &Scene) -> bool {
+        scene.started_ms == self.tonight.results.started_ms
+    }
+
+    /// Returns the round of the latest night's table, unless it has closed.
+    fn open_round(&self, scene: &Scene) -> Option<u64> {
+        let table = scene.table.as_ref()?;
+        self.is_tonight(scene).then_some(table.round)
+    }
+
+    /// Returns the tournament of the night before, if the next began before its rolls were scored.
+    fn unfinished(&mut self) -> Option<(&mut Recording, &mut Tournament)> {
+        let tournament = self.earlier.back_mut()?.tournament.as_mut()?;
+        self.previous.as_mut().zip((!tournament.has_ended).then_some(tournament))
+    }
+
+    /// Returns the tournament of the wanted roll.
+    fn being_scored(&mut self) -> Option<(Option<&mut Recording>, &mut Tournament)> {
+        if self.unfinished().is_some() {
+            return self.unfinished().map(|(recording, tournament)| (Some(recording), tournament));
+        }
+        Some((self.tonight.recording.as_mut(), self.tonight.results.tournament.as_mut()?))
     }
 
     fn has_terms(&self, terms: Terms) -> bool {
         self.tournament().is_some_and(|own| own.terms(self.tonight.first_round) == terms)
     }
 
-    /// Combines the record's rulings with the later ones of this state, and scores again.
+    /// Whether a record whose first roll is not found is ahead of this state. If this state is from
+    /// before that roll, a restore may have undone it instead.
+    fn lacks_blocks_of(&self, record: &Record) -> bool {
+        let is_behind = |next| record.terms.first_roll < next && next <= record.next_roll;
+        record.has_rolls()
+            && self.tournament().is_none_or(|own| own.next_roll.is_some_and(is_behind))
+    }
+
+    /// Combines the record's rulings with the later ones of this state, and scores again. Even with
+    /// equal rulings, this state's scores may be from rolls that a restore has undone.
     fn adopt(&mut self, scene: &Scene, record: &Record) {
-        let has_terms = self.has_terms(record.terms);
-        let continued = if has_terms { self.tournament() } else { None };
-        let scored = continued.and_then(|own| own.next_roll);
+        let continued = if self.has_terms(record.terms) { self.tournament() } else { None };
         let own = continued.and_then(Tournament::rulings).unwrap_or_default();
         let kept = Vec::from_iter(record.rulings.iter().filter(|ruling| is_kept(record, ruling)));
         let later = own.iter().filter(|own| own.roll >= record.next_roll && !kept.contains(own));
         let rulings = Vec::from_iter(kept.iter().copied().chain(later).copied());
         let mut tournament = Tournament::on(record.terms).with_rulings(&rulings);
         tournament.banned = record.before_first_roll().banned;
-        // An open table shows its bans.
-        let has_bans =
-            scene.table.is_some() || continued.is_some_and(|own| own.banned == tournament.banned);
-        if has_terms && has_bans && tournament.rulings() == Some(own) {
-            return;
+        let mut ruled_until = record.next_roll;
+        if let Some(own) = continued {
+            let earlier = self.tonight.recording.as_ref().map_or(0, |own| own.ruled_until);
+            ruled_until = ruled_until.max(earlier).max(own.next_roll.unwrap_or_default());
+            // A closed table no longer shows the bans that are later than the record.
+            if !record.is_final() {
+                tournament.banned.extend(own.banned.iter().cloned());
+            }
         }
-        self.settings.tournament = Some(record.terms.come_outs);
-        self.settings.is_fair = record.terms.is_fair;
-        self.tonight.first_round = record.terms.first_roll;
-        self.tonight.contest.set_level(Some(record.terms.chips));
-        self.tonight.results.tournament = Some(tournament);
+        self.continue_with(scene, record.terms, tournament, ruled_until);
+    }
+
+    fn continue_with(&mut self, scene: &Scene, terms: Terms, scores: Tournament, ruled_until: u64) {
+        (self.settings.tournament, self.settings.is_fair) = (Some(terms.come_outs), terms.is_fair);
+        self.tonight.first_round = terms.first_roll;
+        self.tonight.contest.set_level(Some(terms.chips));
+        self.tonight.results.tournament = Some(scores);
         self.record_terms(scene);
         if let Some(recording) = &mut self.tonight.recording {
-            recording.ruled_until = record.next_roll.max(scored.unwrap_or_default());
+            recording.ruled_until = ruled_until;
         }
     }
+}
+
+/// Whether the next roll is scored for the first time.
+fn may_rule(recording: Option<&Recording>, tournament: &Tournament) -> bool {
+    let is_new = |own: &Recording| tournament.next_roll >= Some(own.ruled_until);
+    tournament.is_over() || recording.is_none_or(is_new)
+}
+
+/// Returns the id of the restart that made a record.
+fn author(restarts: &[Restart]) -> u64 {
+    restarts.last().map_or(0, |restart| restart.id)
 }
 
 /// Whether a ruling of a recovered record is taken over. The host decides anew who competes in the
@@ -308,6 +380,32 @@ impl Recording {
         self.restarts.push(Restart { id, roll });
     }
 
+    /// Notes that the next roll will not be scored, although earlier records may have it.
+    fn stop_scoring_again(&mut self, now_ms: u64, tournament: &Tournament) {
+        if !may_rule(Some(self), tournament) {
+            self.ruled_until = tournament.next_roll.unwrap_or_default();
+            self.restart(now_ms, self.ruled_until);
+        }
+    }
+
+    fn revise(&mut self, results: &NightResults) {
+        let Some(record) = self.record(PeerId([0; 32]), results) else { return };
+        let Hash([first, second, third, fourth, ..]) =
+            Hash::of("bitcraps 2026 night revision", &Record { revision: 0, ..record });
+        let content = u32::from_le_bytes([first, second, third, fourth]);
+        if core::mem::replace(&mut self.content, content) != content {
+            self.revision = self.revision.saturating_add(1);
+            self.remember(author(&self.restarts), self.revision);
+        }
+    }
+
+    /// Makes the next revision higher than this one, because nodes keep the highest.
+    const fn pass(&mut self, revision: u64) {
+        if self.revision <= revision {
+            (self.revision, self.content) = (revision, 0);
+        }
+    }
+
     fn remember(&mut self, author: u64, revision: u64) {
         let known = self.known.entry(author).or_default();
         *known = revision.max(*known);
@@ -326,7 +424,7 @@ impl Recording {
             Some(tournament) => (tournament, Stage::Running),
         };
         let next_roll = tournament.next_roll?;
-        if next_roll < self.ruled_until && !tournament.is_over() {
+        if !may_rule(Some(self), tournament) {
             return None;
         }
         let scores = tournament.scores.iter().map(|(key, score)| Some((parse_peer(key)?, *score)));

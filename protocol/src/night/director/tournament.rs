@@ -36,7 +36,8 @@ impl Unseating {
         let mut actions: Vec<_> = self.0.iter().cloned().map(Action::Readmit).collect();
         if !table.is_paused && !table.is_rolling && !keeps_seats {
             for key in people(scene, table).filter(|key| scene.offline.contains(*key)) {
-                if !table.has_point {
+                // Strangers must not be able to fill the record.
+                if !table.has_point && scene.may_compete(key) {
                     tournament.free_seat(table.round, key, table.seats[key].line);
                 }
                 self.0.insert(key.clone());
@@ -72,6 +73,9 @@ impl Approval {
     }
 
     pub(super) const fn follow(&mut self, scene: &Scene, is_wanted: bool) -> Option<Action> {
+        if matches!(self, Self::Overruled) && !is_wanted {
+            *self = Self::Unused;
+        }
         // Renewing a link that admits nobody would open it again.
         let Some(is_needed) = scene.link_needs_approval else { return None };
         match (*self, is_wanted, is_needed) {
