@@ -85,6 +85,12 @@ impl Offer {
         })
     }
 
+    /// The most that the minimum stake on `bet` can win, with the puck on 6 if it needs a point.
+    pub(crate) fn win_at_minimum(bet: Bet, rules: &Rules) -> Chips {
+        let terms = Terms::of(bet, rules, Some(Number::Six));
+        Chips(u64::try_from(terms.most(terms.minimum())).unwrap_or(u64::MAX))
+    }
+
     /// Describes the payout of `bet` under these rules, such as `7 to 6`, with the puck on 6 if it
     /// needs a point. Unlike a player's view, this also covers bets that are not open.
     pub fn pays(bet: Bet, rules: &Rules) -> String {

@@ -64,7 +64,7 @@ impl Ratio {
         Self::to(over / common, under / common)
     }
 
-    pub(super) const fn is_at_most(self, other: Self) -> bool {
+    pub(crate) const fn is_at_most(self, other: Self) -> bool {
         self.over as u64 * other.under as u64 <= other.over as u64 * self.under as u64
     }
 
