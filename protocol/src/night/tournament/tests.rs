@@ -1,3 +1,5 @@
+mod fair;
+
 use std::println;
 
 use super::*;
