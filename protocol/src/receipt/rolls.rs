@@ -27,6 +27,9 @@ pub const ROLLS: usize = 1024;
 /// Maximum total size of their proofs in bytes, without certificates and shares; likewise.
 pub const BYTES: usize = 16 << 20;
 
+/// The same for the rolls that a driver has added.
+const RECALLED_BYTES: usize = BYTES / 4;
+
 /// Maximum number of coins cached for receipts; the oldest is evicted.
 const COINS: usize = 64;
 
@@ -44,6 +47,8 @@ pub struct Rolls {
     /// The cached rolls that have no coin yet, by the view of that coin.
     awaited: BTreeSet<(View, (TableId, Round))>,
     bytes: usize,
+    /// Older rolls that the driver has read from its blocks, oldest addition first.
+    recalled: VecDeque<Material>,
     hooks: Hooks,
 }
 
@@ -124,6 +129,7 @@ impl Rolls {
             order,
             awaited,
             bytes: 0,
+            recalled: VecDeque::new(),
             hooks: Hooks::default(),
         }
     }
@@ -297,7 +303,25 @@ impl Rolls {
 
     /// Returns the data for a roll's receipt. Cheap; [`Material::receipt`] does the work.
     pub fn material(&self, table: TableId, round: Round) -> Result<Material, BuildReceiptError> {
-        self.material_with(table, round, None)
+        self.material_with(table, round, None).or_else(|error| {
+            let recalled =
+                self.recalled.iter().find(|own| (own.table, own.round) == (table, round));
+            recalled.cloned().ok_or(error)
+        })
+    }
+
+    /// Caches an older roll of the same chain, unless it is known.
+    pub(crate) fn recall(&mut self, material: Material) {
+        if self.material(material.table, material.round).is_ok() {
+            return;
+        }
+        self.recalled.push_back(material);
+        let mut bytes: usize = self.recalled.iter().map(|own| own.evidence.len()).sum();
+        while (self.recalled.len() > ROLLS || bytes > RECALLED_BYTES)
+            && let Some(oldest) = self.recalled.pop_front()
+        {
+            bytes -= oldest.evidence.len();
+        }
     }
 
     /// Like [`material`](Self::material), with a `coin` to use if the chain has recorded none.

@@ -253,6 +253,17 @@ fn write_the_kept_receipts() {
 }
 
 #[test]
+fn recalled_roll_has_its_receipt_again() {
+    let mut net = Net::new(1, "test");
+    let round = net.roll();
+    let (material, receipt) = (net.rolls.material(TABLE, round).unwrap(), net.receipt(round, None));
+    net.rolls.forget_beyond(0, BYTES);
+    assert!(net.rolls.material(TABLE, round).is_err());
+    net.rolls.recall(material);
+    assert_eq!(net.receipt(round, None), receipt);
+}
+
+#[test]
 fn only_the_oldest_rolls_are_evicted() {
     let mut net = Net::new(4, "test");
     let rounds: Vec<Round> = (0..4).map(|_| net.roll()).collect();

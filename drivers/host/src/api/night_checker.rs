@@ -17,7 +17,7 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::night::{Audit, Dossier, NightId, Report, Roll, Term};
+use bitcraps_protocol::night::{Audit, Dossier, NightId, Record, Report, Roll, Term};
 use bitcraps_protocol::node::{LightNode, Node};
 use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_store::data_dir::DataDir;
@@ -82,6 +82,8 @@ struct Worker {
     data_dir: DataDir,
     /// The checks that are not final.
     audits: BTreeMap<NightId, Running>,
+    /// The node's own finished nights whose rolls it has had in memory since it started.
+    recalled: BTreeSet<NightId>,
     /// The node's version of its records in the file, and the time of that write.
     stored: Option<(u64, Instant)>,
     has_unstored_report: bool,
@@ -112,6 +114,7 @@ impl NightChecker {
             shared: shared.clone(),
             data_dir: DataDir::new(data_dir),
             audits: BTreeMap::new(),
+            recalled: BTreeSet::new(),
             stored: None,
             has_unstored_report: false,
             is_store_urgent: false,
@@ -289,7 +292,13 @@ impl Worker {
             *checked == dossier && report.check.is_final && round.is_none()
         });
         if is_settled {
-            self.audits.remove(&night);
+            let is_from_file = self.audits.remove(&night).is_none();
+            if night.host == self.handle.status().peer
+                && self.recalled.insert(night)
+                && is_from_file
+            {
+                self.recall_rolls(dossier.latest()).await;
+            }
             return;
         }
         let new = || Running { audit: Audit::new(dossier.clone(), round), retry: None };
@@ -327,6 +336,15 @@ impl Worker {
         }
     }
 
+    /// Reads the rolls of a night that was checked before this start, for guests who come back.
+    async fn recall_rolls(&self, record: &Record) {
+        for round in record.terms.first_roll..record.next_roll {
+            if self.fetch(record.table, round).await.is_err() {
+                return;
+            }
+        }
+    }
+
     /// Returns a roll whose receipt this node has verified.
     async fn fetch(&self, table: TableId, round: u64) -> Result<Roll, RequestError> {
         let receipt = if self.handle.status().light {
@@ -335,6 +353,8 @@ impl Worker {
         } else {
             let reader = Reader::new(&self.handle, &self.progress, false);
             let (material, genesis) = find_material(&reader, table, Round(round)).await?;
+            // Guests on phones need it too, and can get only what the node has in memory.
+            self.handle.call_records([RecordCall::Recall(Box::new(material.clone()))]);
             let receipt = material.receipt(None)?;
             if let Err(error) = receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
                 return Err(RequestError::invalid(error.to_string()));

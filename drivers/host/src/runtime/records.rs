@@ -3,6 +3,7 @@
 
 use bitcraps_protocol::event::Event;
 use bitcraps_protocol::night::{Dossier, NightId, Record};
+use bitcraps_protocol::receipt::Material;
 use bitcraps_protocol::time::Time;
 
 use super::Handle;
@@ -10,11 +11,12 @@ use super::inbox::{Input, Shared};
 use super::machine::Machine;
 use crate::sys::sync::lock;
 
-/// A call that changes the node's night records.
+/// A call that changes the node's night records, or the rolls with which guests check them.
 pub(crate) enum RecordCall {
     Follow(NightId),
     Add(Box<Dossier>),
     Publish(Box<Record>),
+    Recall(Box<Material>),
 }
 
 /// The guard from [`Handle::begin_night`].
@@ -77,7 +79,12 @@ pub(super) fn run_calls(shared: &Shared, machine: &mut Machine, now: Time) {
             (RecordCall::Publish(record), Machine::Full(node)) => {
                 node.publish_night_record(now, *record)
             }
-            (RecordCall::Publish(_), Machine::Light(_)) | (_, Machine::Relay(_)) => Ok(()),
+            (RecordCall::Recall(material), Machine::Full(node)) => {
+                node.recall_roll(*material);
+                Ok(())
+            }
+            (RecordCall::Publish(_) | RecordCall::Recall(_), Machine::Light(_))
+            | (_, Machine::Relay(_)) => Ok(()),
         };
         if result.is_err() {
             tracing::warn!("a night's stored record has an invalid signature, and is ignored");

@@ -27,7 +27,7 @@ use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
 use crate::node::common::extension::{Names, PeerCapabilities};
 use crate::node::common::packet::{Packet, READS_SLICES, probe_in};
-use crate::receipt::Rolls;
+use crate::receipt::{Material, Rolls};
 use crate::time::Time;
 use crate::wire::signal::Probe;
 use clients::LightClients;
@@ -185,6 +185,12 @@ impl Node {
     /// Returns the proofs of the most recent rolls.
     pub const fn rolls(&self) -> &Rolls {
         self.sync.proofs.rolls()
+    }
+
+    /// Adds a roll that the driver has read from this node's blocks, so that light nodes can get its
+    /// receipt. After a restart, the node itself has only the rolls since its last checkpoint.
+    pub fn recall_roll(&mut self, material: Material) {
+        self.sync.proofs.rolls_mut().recall(material);
     }
 
     /// Persists a completed snapshot, starts a requested one, and drives the download.

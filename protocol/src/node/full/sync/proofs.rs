@@ -110,6 +110,10 @@ impl ProofCache {
         &self.rolls
     }
 
+    pub(super) const fn rolls_mut(&mut self) -> &mut Rolls {
+        &mut self.rolls
+    }
+
     pub(super) fn headers_above(&self, height: Height) -> Option<HeaderChain> {
         self.headers.above(height)
     }
