@@ -139,7 +139,7 @@ impl Director {
             audit.has_same_rolls() && record.stage != Stage::Cancelled && !is_second_start;
         if is_usable && (is_binding || self.has_terms(record.terms)) {
             self.adopt(scene, record);
-        } else if scene.table.is_none() && audit.has_no_rolls() && self.lacks_blocks_of(record) {
+        } else if self.lacks_blocks(scene, audit) {
             // Nothing can be scored again, and the host can trust its own signature.
             let mut tournament = record.as_signed();
             tournament.has_ended = true;
@@ -250,7 +250,9 @@ impl Director {
         let Some(tournament) = &mut results.tournament else { return };
         let ruled_until = recording.as_ref().map_or(0, |recording| recording.ruled_until);
         let reached = ruled_until.max(tournament.next_roll.unwrap_or_default());
-        if reached <= round.max(*first_round) && !tournament.has_ended {
+        // Seats are freed even while the scores lag behind the table.
+        let is_ahead = reached > round.max(*first_round) || tournament.has_freed_seat_after(round);
+        if !is_ahead && !tournament.has_ended {
             return;
         }
         tournament.rewind(*first_round, round);
@@ -291,12 +293,15 @@ impl Director {
         self.tournament().is_some_and(|own| own.terms(self.tonight.first_round) == terms)
     }
 
-    /// Whether a record whose first roll is not found is ahead of this state. If this state is from
-    /// before that roll, a restore may have undone it instead.
-    fn lacks_blocks_of(&self, record: &Record) -> bool {
-        let is_behind = |next| record.terms.first_roll < next && next <= record.next_roll;
-        record.has_rolls()
-            && self.tournament().is_none_or(|own| own.next_roll.is_some_and(is_behind))
+    /// Whether a record is ahead of this state, at a closed table whose blocks the node lacks.
+    fn lacks_blocks(&self, scene: &Scene, audit: &Audit) -> bool {
+        let record = audit.dossier().latest();
+        // Otherwise a restore may have undone the roll that is not found.
+        let had_first_roll =
+            record.terms.first_roll == 1 && scene.members.values().any(|member| member.has_bet);
+        let is_behind = self.tournament().is_none_or(|own| own.next_roll <= Some(record.next_roll));
+        let is_unverifiable = scene.table.is_none() && record.has_rolls() && audit.has_no_rolls();
+        is_unverifiable && had_first_roll && is_behind
     }
 
     /// Combines the record's rulings with the later ones of this state, and scores again. Even with
@@ -306,7 +311,10 @@ impl Director {
         let own = continued.and_then(Tournament::rulings).unwrap_or_default();
         let kept = Vec::from_iter(record.rulings.iter().filter(|ruling| is_kept(record, ruling)));
         let later = own.iter().filter(|own| own.roll >= record.next_roll && !kept.contains(own));
-        let rulings = Vec::from_iter(kept.iter().copied().chain(later).copied());
+        let mut rulings = Vec::from_iter(kept.iter().copied().chain(later).copied());
+        // A restore has undone the rounds that the table has not reached.
+        let round = self.open_round(scene).unwrap_or(u64::MAX);
+        rulings.retain(|ruling| ruling.roll <= round);
         let mut tournament = Tournament::on(record.terms).with_rulings(&rulings);
         tournament.banned = record.before_first_roll().banned;
         let mut ruled_until = record.next_roll;

@@ -35,9 +35,11 @@ impl Unseating {
         self.0.retain(|key| table.removed.contains(key));
         let mut actions: Vec<_> = self.0.iter().cloned().map(Action::Readmit).collect();
         if !table.is_paused && !table.is_rolling && !keeps_seats {
+            // A restore can set the table back to before the first roll.
+            let is_scored = !table.has_point && tournament.next_roll <= Some(table.round);
             for key in people(scene, table).filter(|key| scene.offline.contains(*key)) {
                 // Strangers must not be able to fill the record.
-                if !table.has_point && scene.may_compete(key) {
+                if is_scored && scene.may_compete(key) {
                     tournament.free_seat(table.round, key, table.seats[key].line);
                 }
                 self.0.insert(key.clone());
@@ -109,7 +111,7 @@ pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table:
 /// Whether people are seated, and none of them is connected.
 pub(super) fn is_everybody_offline(scene: &Scene, table: &Table) -> bool {
     people(scene, table).next().is_some()
-        && people(scene, table).all(|it| scene.offline.contains(it))
+        && people(scene, table).all(|key| scene.offline.contains(key))
 }
 
 /// Pays each seated player who is broke what they lack for this come-out's stake.

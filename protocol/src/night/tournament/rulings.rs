@@ -85,6 +85,10 @@ impl Tournament {
         seat.map_or(0, |seat| seat.line)
     }
 
+    pub(in crate::night) fn has_freed_seat_after(&self, roll: u64) -> bool {
+        self.freed.iter().any(|seat| seat.roll > roll)
+    }
+
     /// Excludes or includes a player from the next roll on. Repeating it changes nothing.
     pub(in crate::night) fn set_excluded(&mut self, player: &str, is_excluded: bool) {
         let Some(roll) = self.next_roll else { return };
