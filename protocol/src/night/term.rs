@@ -118,7 +118,7 @@ fn first_that_fits(mut notices: impl Iterator<Item = String>, fallback: &str) ->
 }
 
 pub(super) fn parse_number<T: FromStr>(text: &str) -> Option<T> {
-    text.parse().ok().filter(|_| !text.starts_with('+'))
+    if text.starts_with('+') { None } else { text.parse().ok() }
 }
 
 /// Lists `keys` after `prefix`, each with as many digits as fit.

@@ -91,7 +91,8 @@ impl Contest {
         if self.lobby == Lobby::Waiting {
             if scene.table.as_ref().is_some_and(|table| table.is_paused) {
                 self.arrivals.extend(present(scene).map(|(key, _)| key.clone()));
-                self.arrivals.retain(|key| scene.members.get(key).is_some_and(|it| it.is_player));
+                self.arrivals
+                    .retain(|key| scene.members.get(key).is_some_and(|member| member.is_player));
             } else {
                 self.lobby = Lobby::Over;
                 self.arrivals.clear();

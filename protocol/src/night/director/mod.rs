@@ -5,8 +5,10 @@
 //! restart or a failed transaction loses none. The caller must finish one step's actions before it
 //! takes the next scene. Players are given by key.
 
+mod choice;
 mod contest;
 mod error;
+mod hold;
 mod presence;
 mod scene;
 mod scoring;
@@ -363,8 +365,8 @@ impl Director {
         self.bots.extend(scene.bots.iter().cloned());
         self.tonight.contest.observe(scene);
         if results.closed.is_none() {
-            let known = scene.members.iter().filter_map(|(key, it)| {
-                Some((key.clone(), self.tonight.contest.received(key, it)?))
+            let known = scene.members.iter().filter_map(|(key, member)| {
+                Some((key.clone(), self.tonight.contest.received(key, member)?))
             });
             results.received.extend(known);
             results.received.retain(|key, chips| *chips > 0 && scene.members.contains_key(key));
@@ -398,7 +400,7 @@ impl Director {
             tonight.were_breaks_off = true;
             // A break from before this start.
             tonight.is_hold_over |=
-                tonight.hold.as_ref().is_some_and(|it| it.kind == HoldKind::Break);
+                tonight.hold.as_ref().is_some_and(|hold| hold.kind == HoldKind::Break);
         }
         // The host has resumed, or the table has, or it has refused the pause.
         if !table.is_paused
@@ -420,130 +422,6 @@ impl Director {
         if ended != NightResults::default() {
             self.earlier.push_back(ended);
         }
-    }
-
-    fn apply(&mut self, scene: &Scene, input: Input) -> Result<Option<Action>, ChoiceError> {
-        let table = scene.table.as_ref();
-        match input {
-            Input::Tick => {}
-            Input::BreakRequested(player) => {
-                if !scene.breaks_off
-                    && table.is_some_and(|table| self.may_have_break(table, &player))
-                {
-                    self.begin_break(scene, player);
-                }
-            }
-            Input::PlayRequested(player) => {
-                let tonight = &mut self.tonight;
-                if let Some(hold) = &tonight.hold
-                    && table.is_some_and(|table| table.seated(&player).is_some())
-                    // One guest must not play a tournament while the others are offline.
-                    && (hold.kind == HoldKind::Break || tonight.results.tournament.is_none())
-                {
-                    tonight.is_hold_over = true;
-                    if hold.kind == HoldKind::Rest {
-                        tonight.is_rest_waived = true;
-                        tonight.plays_on = Some(player);
-                    }
-                }
-            }
-            Input::HostPaused => self.tonight.hold = None,
-            Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
-                if table.is_some() && self.tournament().is_some() =>
-            {
-                return Err(ChoiceError::InTournament);
-            }
-            Input::TournamentChosen(come_outs) => {
-                self.choose_tournament(table, come_outs, false)?
-            }
-            Input::FairTournamentChosen(come_outs) => {
-                self.choose_tournament(table, Some(come_outs), true)?;
-            }
-            Input::ApprovalChosen => self.approval.leave_to_host(),
-            Input::GoalChosen(rolls) => {
-                check("the goal", rolls, 1, MAX_ROLLS)?;
-                let first_round = self.tonight.first_round;
-                let played = table.map_or(0, |table| table.round.saturating_sub(first_round));
-                if rolls.is_some_and(|rolls| u64::from(rolls) <= played) {
-                    return Err(ChoiceError::GoalPassed { played });
-                }
-                self.settings.rolls = rolls;
-            }
-            Input::RebuysChosen(limit) => {
-                check("the limit on re-buys", limit, 0, MAX_REBUYS)?;
-                self.settings.rebuys = limit;
-            }
-            Input::BotsChosen(count) => {
-                check("the number of bots", Some(count.into()), 0, MAX_BOTS.into())?;
-                self.settings.bots = count;
-            }
-            Input::LobbyChosen => return Ok(table.and_then(|table| self.open_lobby(table))),
-            Input::StartChosen => return self.leave_lobby(table),
-            Input::RematchChosen { equal_chips } => {
-                let Tonight { contest, results, .. } = &self.tonight;
-                // A tournament has equal chips of its own.
-                let equal_chips = equal_chips && self.settings.tournament.is_none();
-                self.carryover = Some(contest.carry_over(scene, results, equal_chips)?);
-            }
-            Input::RematchAttempted => self.carryover = None,
-        }
-        Ok(None)
-    }
-
-    fn choose_tournament(
-        &mut self,
-        table: Option<&Table>,
-        come_outs: Option<u32>,
-        is_fair: bool,
-    ) -> Result<(), ChoiceError> {
-        check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
-        let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
-        if table.is_some_and(has_begun) && !self.has_tournament(come_outs, is_fair) {
-            return Err(ChoiceError::NightHasBegun);
-        }
-        (self.settings.tournament, self.settings.is_fair) = (come_outs, is_fair);
-        Ok(())
-    }
-
-    /// Whether the night is a tournament of this kind or, without `come_outs`, an ordinary one.
-    fn has_tournament(&self, come_outs: Option<u32>, is_fair: bool) -> bool {
-        self.tournament().map(|own| (own.come_outs, own.is_fair))
-            == come_outs.map(|come_outs| (come_outs, is_fair))
-    }
-
-    /// Gives a night a lobby, unless it has had one or a roll.
-    fn open_lobby(&mut self, table: &Table) -> Option<Action> {
-        if self.lobby() != Lobby::Unused || table.round != self.tonight.first_round {
-            return None;
-        }
-        self.tonight.contest.lobby = Lobby::Waiting;
-        self.tonight.hold = None;
-        Some(Action::Pause)
-    }
-
-    fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, ChoiceError> {
-        let table = table.ok_or(ChoiceError::TableClosed)?;
-        // A restore can undo the start.
-        let is_unplayed = table.round == self.tonight.first_round && self.tonight.hold.is_none();
-        if table.is_paused && self.lobby() != Lobby::Waiting && !is_unplayed {
-            return Err(ChoiceError::NotInLobby);
-        }
-        Ok(table.is_paused.then_some(Action::Resume))
-    }
-
-    /// Resuming restarts the shooter's time, so there is one break per roll, however many ask.
-    fn may_have_break(&self, table: &Table, player: &str) -> bool {
-        let next = &self.tonight.next_break;
-        let is_due = table.round >= next.round && !next.players.contains_key(player);
-        is_due && !table.is_paused && !table.is_closing && table.seated(player).is_some()
-    }
-
-    fn begin_break(&mut self, scene: &Scene, player: String) {
-        let next = &mut self.tonight.next_break;
-        next.round = scene.table.as_ref().map_or(0, |table| table.round + 1);
-        next.players.insert(player.clone(), scene.now_ms + BREAK_INTERVAL_MS);
-        self.tonight.hold = Some(Hold::new(HoldKind::Break, Some(player), scene.now_ms + BREAK_MS));
-        self.tonight.is_hold_over = false;
     }
 
     /// Applies the choice of a tournament until the first roll, which fixes its terms.
@@ -584,7 +462,7 @@ impl Director {
         contest.is_cut_short |=
             called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
         contest.is_cut_short &= table.is_last_hand;
-        let is_over = contest.is_cut_short || goal.is_some_and(|it| it.left(table.round) == 0);
+        let is_over = contest.is_cut_short || goal.is_some_and(|goal| goal.left(table.round) == 0);
         contest.follow_count(scene, table, is_over, results);
         if is_over { Vec::new() } else { contest.top_ups(scene) }
     }
@@ -616,55 +494,11 @@ impl Director {
         }
     }
 
-    fn follow_hold(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let now_ms = scene.now_ms;
-        let is_deserted = match self.tournament() {
-            Some(scores) => tournament::is_majority_offline(scores, scene, table),
-            None => self.is_deserted(table),
-        };
-        let tonight = &mut self.tonight;
-        tonight.is_rest_waived &= is_deserted;
-        // A host who calls the last hand wants the night to end.
-        let is_ending = table.is_last_hand && tonight.called_in.is_none();
-        let may_rest = is_deserted && !is_ending && tonight.plays_on.is_none();
-        let Some(hold) = &tonight.hold else {
-            if table.is_paused || !may_rest || tonight.is_rest_waived {
-                return None;
-            }
-            tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
-            tonight.is_hold_over = false;
-            return Some(Action::Pause);
-        };
-        if !table.is_paused {
-            return Some(Action::Pause);
-        }
-        let is_rest = hold.kind == HoldKind::Rest;
-        let has_expired = hold.until_ms.is_none_or(|until_ms| now_ms >= until_ms);
-        tonight.is_rest_waived |= is_rest && has_expired;
-        tonight.is_hold_over |= has_expired || (is_rest && !may_rest);
-        // Resuming first would give the remaining guest a roll.
-        let must_rest = may_rest && !tonight.is_rest_waived && tonight.results.tournament.is_some();
-        if tonight.is_hold_over && must_rest {
-            tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
-            tonight.is_hold_over = false;
-        }
-        tonight.is_hold_over.then_some(Action::Resume)
-    }
-
-    /// Whether people have bets up, all of them are away, and no program waits for rolls.
-    fn is_deserted(&self, table: &Table) -> bool {
-        let at_stake = table.seats.iter().filter(|(key, seat)| {
-            self.pages.contains(*key) && !self.bots.contains(*key) && seat.has_bets
-        });
-        let mut at_stake = at_stake.filter(|(_, seat)| !seat.is_leaving).peekable();
-        at_stake.peek().is_some()
-            && at_stake.all(|(_, seat)| seat.is_away)
-            && !table.seats.iter().any(|(key, seat)| self.is_program(key, seat))
-    }
-
     fn goal(&self) -> Option<NightGoal> {
-        let rolls = self.settings.rolls.filter(|_| self.tournament().is_none());
-        rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
+        if self.tournament().is_some() {
+            return None;
+        }
+        self.settings.rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
     }
 
     /// Returns the plan to announce. `scene` is that of the latest step.
@@ -672,22 +506,15 @@ impl Director {
         let mut plan = self.tonight.contest.plan();
         let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
         plan.first_round = Some(self.tonight.first_round);
-        plan.goal = self.goal().filter(|_| scene.table.is_some());
+        plan.goal = if scene.table.is_some() { self.goal() } else { None };
         plan.tournament = self.tournament().cloned();
         plan.offline.clone_from(&scene.offline);
         // Older clients know no tournament, but can be told that there are no re-buys.
         let rebuys = self.tournament().map(|_| 0).or(self.settings.rebuys);
-        plan.rebuys = rebuys.map(|it| RebuyLimit::new(it, scene.buy_in, first_buy_in));
+        plan.rebuys = rebuys.map(|limit| RebuyLimit::new(limit, scene.buy_in, first_buy_in));
         plan.hold = self.tonight.hold.clone();
         plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
         plan.breaks_off = scene.breaks_off;
         plan
     }
-}
-
-fn check(what: &'static str, value: Option<u32>, min: u32, max: u32) -> Result<(), ChoiceError> {
-    if value.is_none_or(|value| (min..=max).contains(&value)) {
-        return Ok(());
-    }
-    Err(ChoiceError::OutOfRange { what, min, max })
 }

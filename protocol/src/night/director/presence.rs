@@ -48,7 +48,7 @@ impl Presence {
             self.deadlines.entry(key.clone()).or_default();
         }
         self.deadlines.retain(|key, _| {
-            let takes_part = scene.members.get(key).is_some_and(|it| it.takes_part);
+            let takes_part = scene.members.get(key).is_some_and(|member| member.takes_part);
             (takes_part || seats.contains_key(key)) && !scene.bots.contains(key)
         });
         self.seats = seats;

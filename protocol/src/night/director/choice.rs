@@ -1,0 +1,129 @@
+//! The director's handling of an [`Input`]: the host's choices, and the players' requests.
+
+use super::{
+    Action, ChoiceError, Director, Input, Lobby, MAX_BOTS, MAX_REBUYS, MAX_ROLLS, Scene, Table,
+    Tonight,
+};
+use crate::night::{HoldKind, Tournament};
+
+impl Director {
+    pub(super) fn apply(
+        &mut self,
+        scene: &Scene,
+        input: Input,
+    ) -> Result<Option<Action>, ChoiceError> {
+        let table = scene.table.as_ref();
+        match input {
+            Input::Tick => {}
+            Input::BreakRequested(player) => {
+                if !scene.breaks_off
+                    && table.is_some_and(|table| self.may_have_break(table, &player))
+                {
+                    self.begin_break(scene, player);
+                }
+            }
+            Input::PlayRequested(player) => {
+                let tonight = &mut self.tonight;
+                if let Some(hold) = &tonight.hold
+                    && table.is_some_and(|table| table.seated(&player).is_some())
+                    // One guest must not play a tournament while the others are offline.
+                    && (hold.kind == HoldKind::Break || tonight.results.tournament.is_none())
+                {
+                    tonight.is_hold_over = true;
+                    if hold.kind == HoldKind::Rest {
+                        tonight.is_rest_waived = true;
+                        tonight.plays_on = Some(player);
+                    }
+                }
+            }
+            Input::HostPaused => self.tonight.hold = None,
+            Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
+                if table.is_some() && self.tournament().is_some() =>
+            {
+                return Err(ChoiceError::InTournament);
+            }
+            Input::TournamentChosen(come_outs) => {
+                self.choose_tournament(table, come_outs, false)?
+            }
+            Input::FairTournamentChosen(come_outs) => {
+                self.choose_tournament(table, Some(come_outs), true)?;
+            }
+            Input::ApprovalChosen => self.approval.leave_to_host(),
+            Input::GoalChosen(rolls) => {
+                check("the goal", rolls, 1, MAX_ROLLS)?;
+                let first_round = self.tonight.first_round;
+                let played = table.map_or(0, |table| table.round.saturating_sub(first_round));
+                if rolls.is_some_and(|rolls| u64::from(rolls) <= played) {
+                    return Err(ChoiceError::GoalPassed { played });
+                }
+                self.settings.rolls = rolls;
+            }
+            Input::RebuysChosen(limit) => {
+                check("the limit on re-buys", limit, 0, MAX_REBUYS)?;
+                self.settings.rebuys = limit;
+            }
+            Input::BotsChosen(count) => {
+                check("the number of bots", Some(count.into()), 0, MAX_BOTS.into())?;
+                self.settings.bots = count;
+            }
+            Input::LobbyChosen => return Ok(table.and_then(|table| self.open_lobby(table))),
+            Input::StartChosen => return self.leave_lobby(table),
+            Input::RematchChosen { equal_chips } => {
+                let Tonight { contest, results, .. } = &self.tonight;
+                // A tournament has equal chips of its own.
+                let equal_chips = equal_chips && self.settings.tournament.is_none();
+                self.carryover = Some(contest.carry_over(scene, results, equal_chips)?);
+            }
+            Input::RematchAttempted => self.carryover = None,
+        }
+        Ok(None)
+    }
+
+    fn choose_tournament(
+        &mut self,
+        table: Option<&Table>,
+        come_outs: Option<u32>,
+        is_fair: bool,
+    ) -> Result<(), ChoiceError> {
+        check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
+        let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
+        if table.is_some_and(has_begun) && !self.has_tournament(come_outs, is_fair) {
+            return Err(ChoiceError::NightHasBegun);
+        }
+        (self.settings.tournament, self.settings.is_fair) = (come_outs, is_fair);
+        Ok(())
+    }
+
+    /// Whether the night is a tournament of this kind or, without `come_outs`, an ordinary one.
+    pub(super) fn has_tournament(&self, come_outs: Option<u32>, is_fair: bool) -> bool {
+        self.tournament().map(|own| (own.come_outs, own.is_fair))
+            == come_outs.map(|come_outs| (come_outs, is_fair))
+    }
+
+    /// Gives a night a lobby, unless it has had one or a roll.
+    pub(super) fn open_lobby(&mut self, table: &Table) -> Option<Action> {
+        if self.lobby() != Lobby::Unused || table.round != self.tonight.first_round {
+            return None;
+        }
+        self.tonight.contest.lobby = Lobby::Waiting;
+        self.tonight.hold = None;
+        Some(Action::Pause)
+    }
+
+    fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, ChoiceError> {
+        let table = table.ok_or(ChoiceError::TableClosed)?;
+        // A restore can undo the start.
+        let is_unplayed = table.round == self.tonight.first_round && self.tonight.hold.is_none();
+        if table.is_paused && self.lobby() != Lobby::Waiting && !is_unplayed {
+            return Err(ChoiceError::NotInLobby);
+        }
+        Ok(table.is_paused.then_some(Action::Resume))
+    }
+}
+
+fn check(what: &'static str, value: Option<u32>, min: u32, max: u32) -> Result<(), ChoiceError> {
+    if value.is_none_or(|value| (min..=max).contains(&value)) {
+        return Ok(());
+    }
+    Err(ChoiceError::OutOfRange { what, min, max })
+}

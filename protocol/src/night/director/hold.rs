@@ -1,0 +1,69 @@
+//! The pauses that the director makes: a player's break, and a rest while players are away.
+
+use alloc::string::String;
+
+use super::{Action, BREAK_INTERVAL_MS, BREAK_MS, Director, REST_MS, Scene, Table, tournament};
+use crate::night::{Hold, HoldKind};
+
+impl Director {
+    /// Resuming restarts the shooter's time, so there is one break per roll, however many ask.
+    pub(super) fn may_have_break(&self, table: &Table, player: &str) -> bool {
+        let next = &self.tonight.next_break;
+        let is_due = table.round >= next.round && !next.players.contains_key(player);
+        is_due && !table.is_paused && !table.is_closing && table.seated(player).is_some()
+    }
+
+    pub(super) fn begin_break(&mut self, scene: &Scene, player: String) {
+        let next = &mut self.tonight.next_break;
+        next.round = scene.table.as_ref().map_or(0, |table| table.round + 1);
+        next.players.insert(player.clone(), scene.now_ms + BREAK_INTERVAL_MS);
+        self.tonight.hold = Some(Hold::new(HoldKind::Break, Some(player), scene.now_ms + BREAK_MS));
+        self.tonight.is_hold_over = false;
+    }
+
+    pub(super) fn follow_hold(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
+        let now_ms = scene.now_ms;
+        let is_deserted = match self.tournament() {
+            Some(scores) => tournament::is_majority_offline(scores, scene, table),
+            None => self.is_deserted(table),
+        };
+        let tonight = &mut self.tonight;
+        tonight.is_rest_waived &= is_deserted;
+        // A host who calls the last hand wants the night to end.
+        let is_ending = table.is_last_hand && tonight.called_in.is_none();
+        let may_rest = is_deserted && !is_ending && tonight.plays_on.is_none();
+        let Some(hold) = &tonight.hold else {
+            if table.is_paused || !may_rest || tonight.is_rest_waived {
+                return None;
+            }
+            tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
+            tonight.is_hold_over = false;
+            return Some(Action::Pause);
+        };
+        if !table.is_paused {
+            return Some(Action::Pause);
+        }
+        let is_rest = hold.kind == HoldKind::Rest;
+        let has_expired = hold.until_ms.is_none_or(|until_ms| now_ms >= until_ms);
+        tonight.is_rest_waived |= is_rest && has_expired;
+        tonight.is_hold_over |= has_expired || (is_rest && !may_rest);
+        // Resuming first would give the remaining guest a roll.
+        let must_rest = may_rest && !tonight.is_rest_waived && tonight.results.tournament.is_some();
+        if tonight.is_hold_over && must_rest {
+            tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
+            tonight.is_hold_over = false;
+        }
+        tonight.is_hold_over.then_some(Action::Resume)
+    }
+
+    /// Whether people have bets up, all of them are away, and no program waits for rolls.
+    fn is_deserted(&self, table: &Table) -> bool {
+        let at_stake = table.seats.iter().filter(|(key, seat)| {
+            self.pages.contains(*key) && !self.bots.contains(*key) && seat.has_bets
+        });
+        let mut at_stake = at_stake.filter(|(_, seat)| !seat.is_leaving).peekable();
+        at_stake.peek().is_some()
+            && at_stake.all(|(_, seat)| seat.is_away)
+            && !table.seats.iter().any(|(key, seat)| self.is_program(key, seat))
+    }
+}
