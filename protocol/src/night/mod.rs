@@ -22,6 +22,8 @@ mod proof;
 mod record;
 mod results;
 mod term;
+#[cfg(test)]
+pub(crate) mod tests;
 mod tournament;
 mod witness;
 

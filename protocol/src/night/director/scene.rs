@@ -164,7 +164,7 @@ impl Table {
         self.seats.get(player).filter(|seat| !seat.is_leaving)
     }
 
-    fn of(table: &craps::Table) -> Self {
+    pub(in crate::night) fn of(table: &craps::Table) -> Self {
         let bettors: BTreeSet<_> = table.bets().map(|(player, ..)| player).collect();
         let seats = table.seats().iter().map(|seat| {
             let key = PeerId(seat.player.0);
