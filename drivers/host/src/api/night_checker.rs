@@ -82,6 +82,8 @@ struct Worker {
     data_dir: DataDir,
     /// The checks that are not final.
     audits: BTreeMap<NightId, Running>,
+    /// The nights whose record has named another table than the chain. They stay unchecked.
+    misplaced: BTreeSet<NightId>,
     /// The node's own finished nights whose rolls it has had in memory since it started.
     recalled: BTreeSet<NightId>,
     /// The node's version of its records in the file, and the time of that write.
@@ -114,6 +116,7 @@ impl NightChecker {
             shared: shared.clone(),
             data_dir: DataDir::new(data_dir),
             audits: BTreeMap::new(),
+            misplaced: BTreeSet::new(),
             recalled: BTreeSet::new(),
             stored: None,
             has_unstored_report: false,
@@ -251,8 +254,13 @@ impl Worker {
         for dossier in dossiers {
             let record = dossier.latest();
             let game = games.iter().find(|game| game.night == record.night);
-            let round = game.filter(|game| game.table == record.table).and_then(|game| game.round);
-            self.check(dossier, round).await;
+            // The rolls of another table would pass for the night's.
+            if game.is_some_and(|game| game.table != record.table) {
+                self.misplaced.insert(record.night);
+            }
+            if !self.misplaced.contains(&record.night) {
+                self.check(dossier, game.and_then(|game| game.round)).await;
+            }
         }
         self.report_alarms(&games);
         self.store().await?;
