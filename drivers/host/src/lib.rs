@@ -60,7 +60,7 @@ pub use runtime::{
 };
 
 #[doc(hidden)]
-pub use bitcraps_store::history::night_starts;
+pub use bitcraps_store::history::{StoredRolls, night_starts};
 #[doc(hidden)]
 pub use bitcraps_store::host_options;
 #[doc(hidden)]

@@ -25,6 +25,7 @@ mod play;
 mod proofs;
 mod replay;
 mod store;
+mod stored_rolls;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -58,6 +59,8 @@ pub use play::Played;
 pub use proofs::NoBlocks;
 pub use store::Coverage;
 use store::{CHECKPOINTS, Store};
+#[doc(hidden)]
+pub use stored_rolls::StoredRolls;
 
 /// How long a request waits for the newest blocks. The thread has low priority, so a few blocks
 /// can take seconds on a busy machine. Even with a following wait for a transaction, this stays
