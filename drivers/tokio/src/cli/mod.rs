@@ -130,7 +130,10 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     if let Command::Game(GameCommand::Restore(arguments)) = &cli.command {
         backup::warn_of_target(&config, arguments.target.as_deref());
     }
-    if matches!(cli.command, Command::Host(_)) {
+    if let Command::Host(arguments) = &cli.command {
+        if let Some(warning) = arguments.length_warning() {
+            aside(&warning);
+        }
         host::check_first_rules(&config)?;
     }
     config.remember_flags()?;

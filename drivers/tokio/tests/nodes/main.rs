@@ -77,6 +77,7 @@ mod released;
 mod requests;
 mod rescue;
 mod restored;
+mod scores;
 mod seat;
 mod short_code;
 #[path = "../../../host/tests/shared/skip.rs"]

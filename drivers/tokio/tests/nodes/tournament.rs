@@ -103,7 +103,13 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     play_come_out(&anna, 10).await;
     idle.process.kill().await.unwrap();
     // With two of three offline, only the host can let Anna play on.
-    game_when(&host, &own, |game| game.paused).await;
+    host.prints("play rests: over half of the players are offline").await;
+    let knows_of_rest = |game: &GameView| {
+        let has_hold = game.plan.as_ref().is_some_and(|plan| plan.hold.is_some());
+        game.paused && has_hold && game.score_check.is_some()
+    };
+    game_when(&anna, &own, knows_of_rest).await;
+    assert!(fails(&anna.home, &["break", "--end"]).await.contains("when the host resumes"));
     host.runs(&["game", "resume"]).await;
     until("only Anna is seated", async || {
         (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())

@@ -28,7 +28,8 @@ Chips are a player's account plus their stakes on that table, so they also refle
 tables and earlier nights. Received chips came from transfers and other tables that night.
 Only players who bet by the last counted roll get a place, and the host's account never does.
 In a tournament, the score decides the place, and missed is the sum of the stakes that were not bet.
---night and --nights also work while the node is stopped.";
+Your node computes the scores itself, and warns if the host has signed others.
+A full node's standings also work while it is stopped.";
 
 /// The way to a rematch on other terms.
 pub(crate) const OTHER_RULES: &str = "Before `again`, you can change goal, rebuys and tournament. \
@@ -147,6 +148,9 @@ pub(crate) enum Game {
         /// on, off, or the number of come-outs in each of the three rounds (on: 8)
         #[arg(value_name = "on|off|N", value_parser = come_outs)]
         come_outs: NumberOrOff,
+        /// Add bet limits, your approval of latecomers, and a tie-break, as `host --fair` does
+        #[arg(long)]
+        fair: bool,
     },
     /// Limit the re-buys that each player can get per night
     Rebuys {
@@ -265,7 +269,9 @@ fn come_outs(text: &str) -> Result<NumberOrOff, &'static str> {
     if text.eq_ignore_ascii_case("on") {
         return Ok(NumberOrOff(Some(Tournament::COME_OUTS)));
     }
-    text.parse().map_err(|_| "give on, off, or the number of come-outs in each round")
+    text.parse().map_err(|_| {
+        "give on, off, or the number of come-outs in each round; for the fair terms, add --fair"
+    })
 }
 
 /// Joins the words of a name that was typed without quotes, as in `rebuy Mary Ann 200`.
@@ -364,6 +370,9 @@ pub(crate) struct Standings {
     /// Add the columns place and received to the CSV, and for a tournament score and missed
     #[arg(long, requires = "csv")]
     pub(crate) wide: bool,
+    /// Save the proof of a tournament's places for `verify`, such as friday.night
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["overall", "nights", "csv"])]
+    pub(crate) export: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) game: Host,
 }

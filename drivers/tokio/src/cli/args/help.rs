@@ -183,9 +183,10 @@ Examples:
   bitcraps verify table-1-roll-17.receipt                   trusts this data directory's genesis
   bitcraps verify table-1-roll-17.receipt --genesis genesis
   bitcraps verify table-1-roll-17.receipt --header 5f1c…    from `bitcraps network header`
+  bitcraps verify friday.night                              from `bitcraps standings --export`
 
-Exit codes: 0 all steps passed, 1 a step failed (it is printed), 2 the receipt, genesis file or
-header cannot be read.";
+Exit codes: 0 all steps passed, 1 a step failed (it is printed) or a tournament's host has signed
+wrong scores, 2 the file, the genesis or the header cannot be read.";
 
 pub(super) const STATS_HELP: &str = "\
 The tests are fixed in advance, independently of the data:

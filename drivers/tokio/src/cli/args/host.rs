@@ -1,8 +1,9 @@
 //! Arguments of `host`.
 
-use bitcraps_host::api::night::Tournament;
+use bitcraps_host::api::night::{Tournament, counted};
 use bitcraps_host::host_options::HostOption;
 use bitcraps_protocol::night::director::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 
@@ -28,6 +29,9 @@ pub(super) const WEB_HELP: &str =
 /// Replaces the node's help for `--light`.
 pub(super) const LIGHT_HELP: &str =
     "Not supported: a host needs a full node [env: BITCRAPS_LIGHT=on]";
+
+/// The flags after which a number looks like a tournament's length.
+const TOURNAMENT_FLAGS: [&str; 2] = ["tournament", "fair"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Host {
@@ -70,7 +74,7 @@ pub(crate) struct Host {
     #[arg(default_missing_value = "8")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
     pub(crate) tournament: Option<u32>,
-    /// Play a tournament with bet limits, your approval of latecomers, and a tie-break
+    /// Play a tournament with bet limits, approved latecomers and a tie-break
     #[arg(long)]
     pub(crate) fair: bool,
     /// End the night with the hand in which this many rolls are reached
@@ -88,7 +92,7 @@ pub(crate) struct Host {
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=i64::from(MAX_BOTS)))]
     pub(crate) bots: u8,
-    /// Make a new network private: only those with the link can read its traffic
+    /// Make a new network private: its traffic can be read only with the link
     #[arg(long)]
     pub(crate) private: bool,
     /// Open your private link, with the host's tools, in your browser
@@ -113,6 +117,45 @@ impl Host {
     pub(crate) fn come_outs(&self) -> Option<u32> {
         self.tournament.or(self.fair.then_some(Tournament::COME_OUTS))
     }
+
+    /// Returns a warning if the game's name looks like the length in `--tournament 3`.
+    pub(crate) fn length_warning(&self) -> Option<String> {
+        let index = self.typed.iter().position(|option| option.flag.is_empty())?;
+        let before = &self.typed[index.checked_sub(1)?];
+        let length = parse_length(self.name.as_ref()?)?;
+        let is_default = self.come_outs() == Some(Tournament::COME_OUTS);
+        (is_default && TOURNAMENT_FLAGS.contains(&before.flag.as_str())).then(|| {
+            format!("warning: {length} is taken for the game's name. {}", length_advice(length))
+        })
+    }
+}
+
+/// Explains an unexpected argument among `words` that comes from `--tournament 3`.
+pub(super) fn with_length_tip(mut error: clap::Error, words: &[String]) -> clap::Error {
+    let length = words.windows(2).find_map(|pair| {
+        let is_flag = TOURNAMENT_FLAGS.contains(&pair[0].strip_prefix("--")?);
+        if is_flag { parse_length(&pair[1]) } else { None }
+    });
+    let is_value =
+        error.get(ContextKind::InvalidArg).is_some_and(|word| !word.to_string().starts_with('-'));
+    if let Some(length) = length
+        && error.kind() == ErrorKind::UnknownArgument
+        && is_value
+        && words.iter().any(|word| word == "host")
+    {
+        let tip = ContextValue::StyledStrs(vec![length_advice(length).into()]);
+        error.insert(ContextKind::Suggested, tip);
+    }
+    error
+}
+
+/// Parses a word that could be a tournament's number of come-outs in each round.
+pub(crate) fn parse_length(word: &str) -> Option<u32> {
+    word.parse().ok().filter(|length| (1..=Tournament::MAX_COME_OUTS).contains(length))
+}
+
+fn length_advice(length: u32) -> String {
+    format!("For rounds of {}, write --tournament={length}", counted(length, "come-out"))
 }
 
 /// Returns the options of `host` that `matches` has from the command line.
@@ -132,4 +175,47 @@ pub(super) fn typed(matches: &ArgMatches) -> Vec<HostOption> {
         }
     };
     arguments.into_iter().map(option).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::*;
+    use crate::cli::args::{Cli, Command};
+
+    fn parse(line: &str) -> Result<Host, String> {
+        let words = Vec::from_iter(format!("bitcraps host {line}").split(' ').map(String::from));
+        let matches = Cli::command().try_get_matches_from(&words);
+        let matches = matches.map_err(|error| with_length_tip(error, &words).to_string())?;
+        let Command::Host(host) = Cli::of(matches).unwrap().command else { panic!("{line}") };
+        Ok(host)
+    }
+
+    #[test]
+    fn length_without_an_equals_sign_gets_a_warning_or_a_tip() {
+        const ADVICE: &str = "For rounds of 3 come-outs, write --tournament=3";
+        for (line, is_advised) in [
+            ("--tournament 3", true),
+            ("--fair 3 --lobby", true),
+            ("friday --tournament 3", true),
+            ("--tournament 3 friday", true),
+            ("--tournament=3", false),
+            ("3 --tournament", false),
+            ("--tournament=5 3", false),
+            ("--tournament friday", false),
+            ("friday saturday --tournament", false),
+        ] {
+            let text = parse(line).map_or_else(Some, |host| host.length_warning());
+            assert_eq!(text.is_some_and(|text| text.contains(ADVICE)), is_advised, "{line}");
+        }
+    }
+
+    #[test]
+    fn fair_is_among_the_options_that_advice_repeats() {
+        let typed = parse("--fair --tournament=3").unwrap().typed;
+        let fair = HostOption { flag: "fair".into(), value: None };
+        assert_eq!(typed, [fair, HostOption::new("tournament", "3")]);
+        assert!(typed.iter().all(HostOption::is_repeatable));
+    }
 }

@@ -31,7 +31,7 @@ use help::{
 use super::exit;
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
-pub(crate) use host::Host;
+pub(crate) use host::{Host, parse_length};
 pub(crate) use network::{
     Confirm, FoundSuccessor, Invite, JoinSuccessor, Network, NewNetwork, Successor, SuccessorFile,
 };
@@ -66,8 +66,11 @@ impl Cli {
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
         let matches = command.try_get_matches_from_mut(std::env::args_os());
-        let matches = matches
-            .unwrap_or_else(|error| exit::with_usage(&reworded(layout::with_simulator_tip(error))));
+        let matches = matches.unwrap_or_else(|error| {
+            let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+            let error = host::with_length_tip(error, &Vec::from_iter(words));
+            exit::with_usage(&reworded(layout::with_simulator_tip(error)))
+        });
         Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))
     }
 
@@ -234,7 +237,7 @@ pub(crate) enum Command {
     /// Save a roll's receipt, a proof that anyone can verify offline
     #[command(after_help = RECEIPT_EXAMPLES)]
     Receipt(Receipt),
-    /// Verify a receipt offline, step by step
+    /// Verify a receipt or a tournament's result offline
     #[command(after_help = VERIFY_EXAMPLES)]
     Verify(Verify),
     /// Replay hands from a file, export a table's hands, or simulate a strategy

@@ -49,7 +49,7 @@ pub(crate) struct Receipt {
 
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
-    /// The receipt file, in binary or JSON form
+    /// A receipt in binary or JSON form, or a tournament from `standings --export`
     pub(crate) file: PathBuf,
     /// The genesis file to trust [default: the one in the data directory]
     #[arg(long, value_name = "FILE", conflicts_with = "header")]
@@ -57,10 +57,10 @@ pub(crate) struct Verify {
     /// A block header to trust instead, from `network header`: in hexadecimal or in a file
     #[arg(long, value_name = "HEX|FILE")]
     pub(crate) header: Option<String>,
-    /// Fail unless the receipt is for this roll
+    /// Fail unless the file proves this roll
     #[arg(long, value_name = "TABLE:ROLL")]
     pub(crate) roll: Option<Roll>,
-    /// Fail unless the receipt is for this player (an address or key)
+    /// Fail unless the receipt is for this player, or they have a score (an address or key)
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) player: Option<String>,
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bitcraps_host::api::night::Tournament;
 use bitcraps_host::api::{Code, EventView, OperationRequest, TableView, TransactionState};
 use bitcraps_host::clock::unix_ms;
+use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::watch;
@@ -15,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::humans::Humans;
 use super::measure::Shared;
 use crate::cli::events::non_table_event;
+use crate::cli::host::game::tournament::line;
 use crate::cli::host::table::find;
 
 /// The polling interval while there are no events.
@@ -87,7 +89,7 @@ impl Bot {
                 None => choose(&mut self.rng, &view, &turn.own),
                 Some(it) if it.is_over() || it.next_roll != Some(round) => return Ok(()),
                 Some(it) => {
-                    let bet = choose_in_tournament(&mut self.rng, &view, &turn.own, &it);
+                    let bet = self.bet_in_tournament(&view, &turn.own, &it).await?;
                     // A bot that is broke tries again once the host has paid its stake.
                     if let Some(bet) = bet
                         && !self.attempt(bet).await?
@@ -114,6 +116,37 @@ impl Bot {
             self.shoot(turn, round).await?;
         }
         Ok(())
+    }
+
+    /// Returns the bot's bet for this roll of a tournament, within the table's limits.
+    async fn bet_in_tournament(
+        &mut self,
+        view: &TableView,
+        own: &str,
+        tournament: &Tournament,
+    ) -> Result<Option<OperationRequest>, ClientError> {
+        let Some((bet, mut amount)) = choose_in_tournament(&mut self.rng, view, own, tournament)
+        else {
+            return Ok(None);
+        };
+        if bet == Bet::PassOdds {
+            let choices = match self.client.seat(view.id, None).await {
+                Ok(seat) => seat.choices,
+                // The table has closed, or the node is busy. Odds are optional.
+                Err(ClientError::Refused(_)) => return Ok(None),
+                Err(error) => return Err(error),
+            };
+            let Some(choice) = choices.iter().find(|choice| choice.bet == bet) else {
+                return Ok(None);
+            };
+            amount = amount.min(choice.maximum.0);
+            amount -= amount % choice.unit.0.max(1);
+            if amount < choice.minimum.0 {
+                return Ok(None);
+            }
+        }
+        let (table, round, bet) = (view.id, view.round, bet.to_string());
+        Ok(Some(OperationRequest::Bet { table, round, bet, amount }))
     }
 
     /// Returns the table and whether this is its last hand, or `None` while it takes no bets. It
@@ -255,19 +288,18 @@ fn choose_in_tournament(
     view: &TableView,
     own: &str,
     tournament: &Tournament,
-) -> Option<OperationRequest> {
-    let mine = view.bets.iter().filter(|bet| bet.player == own).map(|bet| bet.bet.as_str());
-    let stake = tournament.stake();
+) -> Option<(Bet, u64)> {
+    let (line, has_point) = (line(view, own), view.point.is_some());
     let is_daring = rng.below(3) == 0;
-    let (bet, amount) = match (view.point, &mine.collect::<Vec<_>>()[..]) {
-        (None, []) if is_daring && !view.rules.crapless => ("dont_pass", stake),
-        (None, []) => ("pass", stake),
-        (Some(_), ["pass"]) if is_daring && tournament.limit(own) / 3 >= stake => {
-            ("odds:pass", 2 * stake)
-        }
-        _ => return None,
-    };
-    Some(OperationRequest::Bet { table: view.id, round: view.round, bet: bet.into(), amount })
+    let due = tournament.due(line, has_point);
+    if due > 0 {
+        let is_against = line < 0 || line == 0 && is_daring && !view.rules.crapless;
+        return Some((if is_against { Bet::DontPass } else { Bet::Pass }, due));
+    }
+    let has_only_pass = line > 0 && view.bets.iter().filter(|bet| bet.player == own).count() == 1;
+    let stake = tournament.stake();
+    let has_room = tournament.position(own, has_point).limit / 3 >= stake;
+    (has_point && has_only_pass && is_daring && has_room).then(|| (Bet::PassOdds, 2 * stake))
 }
 
 /// Chooses one bet, with a stake that is a multiple of its unit.
@@ -316,8 +348,6 @@ fn candidate(rng: &mut Rng, point: Option<u8>, mine: &[&str]) -> (String, u64) {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::craps::Bet;
-
     use super::*;
 
     #[test]

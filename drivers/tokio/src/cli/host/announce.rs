@@ -18,6 +18,7 @@ use self::bluetooth::BluetoothInvitation;
 use self::layout::{INDENT, Layout};
 use super::game::condition::Condition;
 use super::{game, invite, night, reach};
+use crate::cli::args::parse_length;
 use crate::cli::exit::refusal;
 use crate::cli::output::qr::Qr;
 use crate::cli::output::{aside, plain, quantity};
@@ -136,6 +137,9 @@ pub(super) async fn announce(
     let moved = view.dead_address.iter().flat_map(|address| reach::dead_link_note(address));
     let notes = moved.chain(limit.map(|limit| format!("note: {limit}")));
     let notes = notes.chain(reach::notes(running));
+    // On a terminal, the QR code pushes the warning about `--tournament 3` out of sight.
+    let length = length_note(&view.hosting, &game).filter(|_| is_new && session.output.is_screen());
+    let notes = length.into_iter().chain(notes);
 
     // No phone can open the page of a computer without a network.
     let is_for_phones = !reach::has_only_bluetooth(running);
@@ -214,6 +218,18 @@ fn details(
         lines.push(format!("Send this link to the whole group:\n\n{INDENT}{link}\n"));
     }
     lines
+}
+
+/// Returns the way to the length that the first night's host may have meant with the game's `name`.
+fn length_note(name: &str, game: &GameView) -> Option<String> {
+    let length = parse_length(name)?;
+    let tournament = game.tournament()?;
+    let fair = if tournament.is_fair { " --fair" } else { "" };
+    (game.night == 1 && tournament.come_outs != length).then(|| {
+        format!(
+            "note: {length} is the game's name. For that length, type: tournament {length}{fair}"
+        )
+    })
 }
 
 fn how_to_join(view: &Announcement, has_page: bool, has_qr: bool) -> Option<String> {

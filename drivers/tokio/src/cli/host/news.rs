@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::game::page::word;
-use super::game::{plan, room, tournament};
+use super::game::{plan, room, scores, tournament};
 use super::key_requests::KeyRequests;
 use super::received::Reports;
 use super::standings::{self, Period};
@@ -20,6 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The polls for which a newcomer without a name is not reported. A name can be set only after
 /// joining, and usually follows in the next block.
 const NAME_POLLS: u32 = 20;
+/// The polls for which the closing lines wait for the node's own check of a tournament.
+const CHECK_POLLS: u32 = 40;
 
 /// Prints the changes of the game of `host`. Returns only if printing fails.
 pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> anyhow::Result<()> {
@@ -27,10 +29,11 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
     let mut asking = KeyRequests::default();
     let mut unnamed = Unnamed::default();
     let mut received = Reports::default();
+    let mut check_polls = 0;
     loop {
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(mut game) = session.client.game(host).await
-            && is_settled(&game)
+            && is_settled(&game, &mut check_polls)
         {
             // Bots and unnamed newcomers take up room too.
             let full = room::news(before.as_ref(), &game);
@@ -51,8 +54,13 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
     }
 }
 
-/// Whether the host's program has caught up with the game, so that its standings can be final.
-fn is_settled(game: &GameView) -> bool {
+/// Whether the host's program and the node's check have caught up with the game, so that its
+/// standings can be final. `check_polls` counts the calls that have waited for the check.
+fn is_settled(game: &GameView, check_polls: &mut u32) -> bool {
+    *check_polls = if scores::is_pending(game) { check_polls.saturating_add(1) } else { 0 };
+    if (1..=CHECK_POLLS).contains(check_polls) {
+        return false;
+    }
     game.round.is_some() || game.plan.as_ref().is_some_and(|plan| plan.next_break.is_none())
 }
 
@@ -128,6 +136,10 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
         lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
         lines.extend(standings::lines(now, Period::Tonight));
         lines.extend(tournament::winner(now));
+        lines.extend(scores::lines(now));
+        if now.score_check.is_some() {
+            lines.push("To save a proof of the places, type: standings --export FILE.night".into());
+        }
         lines.push("Type again to play another night, or quit to stop.".into());
         if now.tournament().is_none() {
             lines.push("For a rematch with equal chips, type: again --equal-chips".into());

@@ -1,12 +1,15 @@
 //! `standings`: buy-ins, chips and net winnings of a game, as text, JSON or CSV.
 
+mod export;
+mod recorded;
 pub(super) mod stored;
 
 use std::collections::BTreeSet;
+use std::slice::{from_mut, from_ref};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
-use bitcraps_host::api::night::NightResults;
+use anyhow::Context as _;
+use bitcraps_host::api::night::{Check, NightResults};
 use bitcraps_host::api::{GameView, HistoryQuery, RankView, StandingsView, parse_peer};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
@@ -16,9 +19,8 @@ use serde_json::json;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::director;
 use super::game::text::local_time;
-use super::game::{find, tournament};
+use super::game::{find, scores, tournament};
 use crate::cli::args::game::Standings;
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, signed};
@@ -26,6 +28,7 @@ use crate::cli::session::{Session, timeline};
 
 const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
                               blocks of earlier nights: run this on the host's computer";
+const STOPPED: &str = "note: the node is not running, so these standings are from when it stopped";
 /// The name of a host who has none. It is reserved, so no player's label equals it.
 const HOST: &str = "host";
 /// The shortest label of an account without a name.
@@ -71,36 +74,44 @@ struct Report<'a> {
     tonight: Option<&'a StandingsView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     overall: Option<&'a StandingsView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    score_check: Option<&'a Check>,
+}
+
+/// The origin of a game's view.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Source {
+    Node,
+    /// The journal of a node that is not running.
+    Journal,
 }
 
 pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Result<()> {
-    let Standings { tonight, overall, night, nights, csv, wide, game } = arguments;
-    let csv = csv.then_some(if wide { COLUMNS.len() } else { NARROW_COLUMNS });
-    let game = if nights || night.is_some() {
-        current(&session.client, game.host).await?
-    } else {
-        find::game(&session.client, game.host.as_deref()).await?
-    };
-    let game = with_bettors(&session.client, game).await;
-    let is_past = nights || night.is_some() || game.round.is_none();
-    if is_past && !session.output.json && !director::stored::exists(session.client.data_dir()) {
-        aside(
-            "note: only the host's computer keeps a record of latecomers and received chips, and \
-             a tournament's final scores",
-        );
+    let Standings { tonight, overall, night, nights, csv, wide, export, game } = arguments;
+    if let Some(path) = export {
+        return export::run(session, game.host, night, &path).await;
     }
+    let csv = csv.then_some(if wide { COLUMNS.len() } else { NARROW_COLUMNS });
+    let is_numbered = nights || night.is_some();
+    let (game, source) = current(&session.client, game.host, is_numbered).await?;
+    if source == Source::Journal {
+        let earlier =
+            if is_numbered { "" } else { ". For other nights, use --nights or --night N" };
+        aside(&format!("{STOPPED}{earlier}"));
+    }
+    let game = with_bettors(&session.client, game).await;
     if nights {
         return print_nights(session, game, csv).await;
     }
     if let Some(night) = night {
         let game = numbered(&session.client, game, night).await?;
+        note_unchecked(&session.client, from_ref(&game));
         if let Some(columns) = csv {
             return print_csv(columns, &[(format!("night {night}"), &game, Period::Tonight)]);
         }
         return session.output.answer(&Report::of(&game, &[Period::Tonight]), || {
-            let rows = lines(&game, Period::Tonight).join("\n");
             let started = local_time(timeline(&session.client).local_ms(game.started_ms));
-            format!("Night {night} ({started})\n{rows}")
+            format!("Night {night} ({started})\n{}", text(&game, Period::Tonight))
         });
     }
     let periods: &[Period] = match (tonight, overall) {
@@ -108,16 +119,67 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
         (false, true) => &[Period::Overall],
         _ => &[Period::Tonight, Period::Overall],
     };
+    if !overall && (source == Source::Journal || game.round.is_none()) {
+        note_unchecked(&session.client, from_ref(&game));
+    }
     if let Some(columns) = csv {
         let section = |period: &Period| (period.name().to_owned(), &game, *period);
         return print_csv(columns, &periods.iter().map(section).collect::<Vec<_>>());
     }
     session.output.answer(&Report::of(&game, periods), || {
-        let section = |period: &Period| {
-            format!("{}\n{}", period.title(&game), lines(&game, *period).join("\n"))
-        };
+        let section =
+            |period: &Period| format!("{}\n{}", period.title(&game), text(&game, *period));
         periods.iter().map(section).collect::<Vec<_>>().join("\n\n")
     })
+}
+
+/// Formats one period, with the verdict on a tournament's scores.
+fn text(game: &GameView, period: Period) -> String {
+    [lines(game, period), verdict(game, period)].concat().join("\n")
+}
+
+/// Returns the lines about a tournament's scores that follow the [`lines`] of `period`.
+pub(crate) fn verdict(game: &GameView, period: Period) -> Vec<String> {
+    if period == Period::Tonight { scores::lines(game) } else { Vec::new() }
+}
+
+/// Names the nights of which this computer has no record, or only one that it has not checked.
+fn note_unchecked(client: &Client, games: &[GameView]) {
+    let missing = recorded::missing(&DataDir::new(client.data_dir()), games);
+    if !missing.is_empty() {
+        aside(&format!(
+            "note: this computer has no record of {}, so its places may be wrong. The blocks do \
+             not show a tournament's final scores, latecomers or received chips",
+            list_nights(&missing)
+        ));
+    }
+    let is_unchecked =
+        |game: &&GameView| game.score_check.as_ref().is_some_and(|check| !check.is_computed);
+    let signed = Vec::from_iter(games.iter().filter(is_unchecked).map(|game| game.night));
+    if let Some(first) = signed.first() {
+        aside(&format!(
+            "note: the scores of {} are the host's signed word. To check them, run: bitcraps \
+             standings --night {first} --export night-{first}.night",
+            list_nights(&signed)
+        ));
+    }
+}
+
+/// Formats ascending numbers of nights: `night 2` or `nights 1 to 4, 6`.
+fn list_nights(numbers: &[u32]) -> String {
+    let runs = numbers.chunk_by(|one, next| one + 1 == *next).map(|run| match run {
+        [first, _, .., last] => format!("{first} to {last}"),
+        short => short.iter().map(u32::to_string).collect::<Vec<_>>().join(", "),
+    });
+    let noun = if numbers.len() == 1 { "night" } else { "nights" };
+    format!("{noun} {}", runs.collect::<Vec<_>>().join(", "))
+}
+
+/// Prints a night's alarms beside an output that has no place for them.
+fn print_warnings(game: &GameView) {
+    for alarm in scores::alarms(game) {
+        aside(&format!("WARNING: night {}: {alarm}", game.night));
+    }
 }
 
 /// Marks the players who have bet tonight and broken even.
@@ -152,23 +214,30 @@ pub(super) async fn bettors(
     bettors
 }
 
-/// Returns the game from the node or, if that is not running, from its journal.
-async fn current(client: &Client, host: Option<String>) -> anyhow::Result<GameView> {
+/// Returns the game from the node or, if that is not running, from its journal. Unless the caller
+/// `needs_journal`, a journal that cannot be read is reported as the stopped node, with its advice.
+async fn current(
+    client: &Client,
+    host: Option<String>,
+    needs_journal: bool,
+) -> anyhow::Result<(GameView, Source)> {
     let error = match find::game(client, host.as_deref()).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClientError::Unreachable { .. })) => {
             error
         }
-        result => return result,
+        result => return Ok((result?, Source::Node)),
     };
     let data_dir = DataDir::new(client.data_dir());
     let read = move || -> anyhow::Result<_> {
-        let mut game = stored::game(&data_dir, host.as_deref())?;
-        director::stored::complete(&data_dir, game.as_mut_slice());
-        Ok(game)
+        let Some(mut game) = stored::game(&data_dir, host.as_deref())? else { return Ok(None) };
+        recorded::complete(&data_dir, from_mut(&mut game));
+        Ok(Some(game))
     };
-    let game = spawn_blocking(read).await??.ok_or(error)?;
-    aside("note: the node is not running, so these standings are from when it stopped");
-    Ok(game)
+    match spawn_blocking(read).await? {
+        Ok(Some(game)) => Ok((game, Source::Journal)),
+        Err(cause) if needs_journal => Err(cause),
+        Ok(None) | Err(_) => Err(error),
+    }
 }
 
 /// Returns the game at the end of a night, or now for the current one.
@@ -176,21 +245,34 @@ async fn numbered(client: &Client, game: GameView, night: u32) -> anyhow::Result
     if night == game.night {
         return Ok(game);
     }
-    if !(1..game.night).contains(&night) {
-        bail!(Usage(format!(
-            "there is no night {night}; the latest is night {}. For a list, use --nights",
-            game.night
-        )));
+    expect_night(&game, night)?;
+    let found =
+        all_nights(client, game.clone()).await?.into_iter().find(|game| game.night == night);
+    found.with_context(|| {
+        let record = export::stored_night(&DataDir::new(client.data_dir()), &game, night);
+        let export = match record {
+            Ok(Some(_)) => ", or add --export FILE and verify that file",
+            Ok(None) | Err(_) => "",
+        };
+        format!("night {night} is not stored here. {MISSING_BLOCKS}{export}")
+    })
+}
+
+fn expect_night(game: &GameView, night: u32) -> Result<(), Usage> {
+    if (1..=game.night).contains(&night) {
+        return Ok(());
     }
-    let found = all_nights(client, game).await?.into_iter().find(|game| game.night == night);
-    found.with_context(|| format!("night {night} is not stored here. {MISSING_BLOCKS}"))
+    Err(Usage(format!(
+        "there is no night {night}; the latest is night {}. For a list, use --nights",
+        game.night
+    )))
 }
 
 async fn all_nights(client: &Client, game: GameView) -> anyhow::Result<Vec<GameView>> {
     let data_dir = DataDir::new(client.data_dir());
     let read = move || -> anyhow::Result<_> {
         let mut nights = stored::earlier_nights(&data_dir, &game)?;
-        director::stored::complete(&data_dir, &mut nights);
+        recorded::complete(&data_dir, &mut nights);
         nights.push(game);
         Ok(nights)
     };
@@ -203,11 +285,13 @@ async fn print_nights(session: &Session, game: GameView, csv: Option<usize>) -> 
     if nights.len() < count {
         aside(&format!("note: some nights are missing. {MISSING_BLOCKS}"));
     }
+    note_unchecked(&session.client, &nights);
     if let Some(columns) = csv {
         let sections =
             nights.iter().map(|game| (format!("night {}", game.night), game, Period::Tonight));
         return print_csv(columns, &sections.collect::<Vec<_>>());
     }
+    nights.iter().for_each(print_warnings);
     let reports: Vec<_> = nights.iter().map(|game| Report::of(game, &[Period::Tonight])).collect();
     session.output.answer(&json!({ "nights": reports }), || {
         let timeline = timeline(&session.client);
@@ -241,6 +325,7 @@ impl<'a> Report<'a> {
             started_ms: game.started_ms,
             tonight: wanted(Period::Tonight),
             overall: wanted(Period::Overall),
+            score_check: wanted(Period::Tonight).and(game.score_check.as_ref()),
         }
     }
 }
@@ -280,11 +365,16 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
             (true, _) if name == HOST => "",
             (true, _) => HOST,
-            (false, _) if row.is_late && row.score.is_some() => "skipped too many",
+            (false, _) if row.is_late && row.score.is_some() => {
+                scores::reason_for_no_place(row.is_banned)
+            }
             (false, _) if row.is_late && (row.has_bet || row.on_table > 0) => "late",
             (false, true) => "guest",
             (false, false) => "",
         };
+        let mut notes = Vec::from_iter((!role.is_empty()).then(|| role.to_owned()));
+        notes.extend(scores::roll_off(&row.roll_off));
+        notes.extend((row.received > 0).then(|| format!("received {}", grouped(row.received))));
         let (bought_in, chips) = (grouped(row.bought_in), grouped(row.chips));
         rows.push([
             row.place.map_or("-".to_owned(), |place| place.to_string()),
@@ -294,10 +384,7 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
             signed(row.net),
             row.score.map(tournament::score).unwrap_or_default(),
             row.missed.map(grouped).unwrap_or_default(),
-            match row.received {
-                0 => role.to_owned(),
-                chips => format!("{role}  received {}", grouped(chips)).trim_start().to_owned(),
-            },
+            notes.join("  "),
         ]);
     }
     let mut unranked = |name: &str, chips: &str, net: i128| {
@@ -355,6 +442,14 @@ fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
 /// Prints the first `columns` of each section's rows, with its name as their period.
 fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
     let has_scores = sections.iter().any(|(_, game, period)| is_scored(period.of(game)));
+    if has_scores && columns == NARROW_COLUMNS {
+        aside(
+            "note: a tournament is ranked by its score. To add the place and the score, use --wide",
+        );
+    }
+    for (_, game, _) in sections.iter().filter(|(.., period)| *period == Period::Tonight) {
+        print_warnings(game);
+    }
     let columns = if has_scores { columns } else { columns.min(UNSCORED_COLUMNS) };
     let mut table = csv::Writer::from_writer(Vec::new());
     table.write_record(&COLUMNS[..columns])?;
@@ -432,6 +527,12 @@ mod tests {
         assert_eq!(ranked(&game, Period::Tonight), ["1 anna 500 7 +5", "2 ben 500 7 -5"]);
         let overall = ["1 anna 500 7 +5", "2 ben 500 7 -5", "- host 0 7 +9"];
         assert_eq!(ranked(&game, Period::Overall), overall);
+    }
+
+    #[test]
+    fn consecutive_nights_are_listed_as_a_range() {
+        let texts = [&[2][..], &[1, 2], &[1, 2, 3, 4, 6]].map(list_nights);
+        assert_eq!(texts, ["night 2", "nights 1, 2", "nights 1 to 4, 6"]);
     }
 
     #[test]

@@ -13,6 +13,7 @@ use tokio::time::sleep;
 
 use super::backups;
 use super::director::say;
+use super::game::scores;
 use super::standings::{self, Period};
 use crate::cli::output::aside;
 use crate::cli::output::labels::Labels;
@@ -44,6 +45,7 @@ async fn print_standings(session: &Session, game: &GameView) {
     if has_players {
         let mut lines = vec![Period::Tonight.title(game)];
         lines.extend(standings::lines(game, Period::Tonight));
+        lines.extend(scores::lines(game));
         // After a hangup there is no terminal.
         let _ = session.output.answer(&json!({ "news": lines }), || lines.join("\n"));
     }

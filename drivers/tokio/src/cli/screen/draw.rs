@@ -187,9 +187,11 @@ const fn pips(face: u8) -> [&'static str; 3] {
 /// Draws network problems and the outcome of the player's last request.
 fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let reminder = night::draw::reminder(screen, game);
+    let alarm = night::draw::alarm(screen);
     let network = match &screen.connection_error {
         Some(connection_error) => Some((seat::capital(connection_error), theme.bad())),
         None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
+        None if alarm.is_some() => alarm.map(|text| (text, theme.bad())),
         None if reminder.is_some() => reminder.map(|text| (text, theme.key())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
         // A notice may need all lines.

@@ -2,10 +2,8 @@
 //! of older nights move to `nights.earlier`, one per line.
 
 use std::io::ErrorKind;
-use std::path::Path;
 
 use anyhow::Context as _;
-use bitcraps_host::api::GameView;
 use bitcraps_host::data_dir::layout::{EARLIER_NIGHTS, RECOVERED_NIGHTS};
 use bitcraps_host::user_file;
 use bitcraps_protocol::night::director::Director;
@@ -44,11 +42,6 @@ pub(crate) fn load_recent(data_dir: &DataDir) -> anyhow::Result<Director> {
     Ok(director)
 }
 
-/// Whether `host` has run a night in this data directory.
-pub(crate) fn exists(directory: &Path) -> bool {
-    directory.join(FILE).exists()
-}
-
 fn read(data_dir: &DataDir, name: &str) -> anyhow::Result<Director> {
     let path = data_dir.directory().join(name);
     match user_file::read_text(&path, MAX_BYTES) {
@@ -78,19 +71,6 @@ fn read_earlier(data_dir: &DataDir) -> anyhow::Result<Vec<u8>> {
     match user_file::read(&data_dir.directory().join(EARLIER_NIGHTS), MAX_EARLIER_BYTES) {
         Err(error) if error.cause.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         bytes => Ok(bytes?),
-    }
-}
-
-/// Adds the recorded results to games that were read from the journal. Only the host has any.
-pub(crate) fn complete(data_dir: &DataDir, games: &mut [GameView]) {
-    // `host` reports a damaged file.
-    let director = load(data_dir).unwrap_or_default();
-    for game in games {
-        for row in &mut game.overall.players {
-            row.has_bet |= director.season_bettors().contains(&row.player.peer);
-        }
-        director.results().for_each(|results| game.apply(results));
-        game.rank_players();
     }
 }
 

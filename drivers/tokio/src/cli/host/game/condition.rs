@@ -1,15 +1,15 @@
 //! The condition of a night: its rules, its players, whom the table waits for, and its link. The
 //! console, `game show`, `play`, `status` and `doctor` all describe a night with it.
 
-use bitcraps_host::api::night::{Hold, HoldKind, counted};
+use bitcraps_host::api::night::{Check, Hold, HoldKind, counted};
 use bitcraps_host::api::{GameView, HostingView, TableView};
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use super::link::Link;
-use super::plan::{LOBBY, hold};
-use super::tournament;
+use super::plan::{LOBBY, TOURNAMENT_REST, hold};
+use super::{scores, tournament};
 use crate::cli::output::grouped;
 use crate::cli::output::words::short;
 
@@ -27,6 +27,11 @@ pub(crate) struct Condition {
     /// Tonight's players, those with a seat first.
     pub(crate) players: Vec<Player>,
     pub(crate) link: Option<Link>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    score_check: Option<Check>,
+    /// The same verdict, as labels and texts.
+    #[serde(skip)]
+    verdict: Vec<(&'static str, String)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -86,6 +91,8 @@ impl Condition {
             progress: progress(game),
             players: if is_open { players(game, table) } else { Vec::new() },
             link: game.invitation.as_ref().map(Link::of),
+            score_check: game.score_check.clone(),
+            verdict: verdict(game),
         }
     }
 
@@ -117,6 +124,7 @@ impl Condition {
     pub(crate) fn rows(&self, is_host: bool) -> Vec<(&'static str, String)> {
         let hint = |text: &'static str| if is_host { text } else { "" };
         let mut rows = vec![("tonight", self.progress.clone())];
+        rows.extend(self.verdict.iter().cloned());
         rows.extend(self.terms.iter().map(|sentence| ("terms", sentence.clone())));
         rows.extend(self.house_rules.clone().map(|rules| ("house", rules)));
         match self.phase {
@@ -156,6 +164,7 @@ pub(crate) fn describe_hold(game: &GameView, hold: &Hold) -> String {
     match (hold.kind, hold.by.as_ref().and_then(|key| label(game, key))) {
         (HoldKind::Break, Some(player)) => format!("{player} has called a break"),
         (HoldKind::Break, None) => "a player has called a break".into(),
+        (HoldKind::Rest, _) if game.tournament().is_some() => TOURNAMENT_REST.into(),
         (HoldKind::Rest, _) => "play rests: everybody with bets is away".into(),
     }
 }
@@ -169,10 +178,19 @@ fn house_rules(rules: &Rules) -> String {
     }
 }
 
+fn verdict(game: &GameView) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::from_iter(scores::alarms(game).into_iter().map(|alarm| ("WARNING", alarm)));
+    rows.extend(scores::summary(game).map(|summary| ("scores", summary)));
+    let claims = scores::claims(game);
+    rows.extend(claims.iter().map(|claim| ("scores", format!("On the host's word: {claim}"))));
+    rows
+}
+
 fn terms(game: &GameView) -> Vec<String> {
     let Some(plan) = &game.plan else { return Vec::new() };
     if let Some(tournament) = &plan.tournament {
-        return tournament.rules().into();
+        let length = tournament::round_length(tournament.come_outs);
+        return tournament.rules().into_iter().chain([length]).collect();
     }
     if !plan.lobby && plan.goal.is_none() && plan.rebuys.is_none() && plan.equal_chips.is_none() {
         return Vec::new();
@@ -250,7 +268,10 @@ fn awaited(
     if hosting.paused || table.rolling || !(is_shooter || hosting.waiting_for.contains(key)) {
         return None;
     }
-    if game.tournament().is_some_and(|it| tournament::due(it, table, key) > 0) {
+    let line = tournament::line(table, key);
+    let due = game.tournament().map_or(0, |tournament| tournament.due(line, table.point.is_some()));
+    // The bank's account does not compete.
+    if due > 0 && *key != table.owner {
         return Some(Action::Stake);
     }
     Some(if is_shooter { Action::Roll } else { Action::Ready })

@@ -6,6 +6,7 @@ pub(crate) mod link;
 pub(crate) mod page;
 pub(crate) mod plan;
 pub(crate) mod room;
+pub(crate) mod scores;
 pub(crate) mod text;
 pub(crate) mod tournament;
 
@@ -24,7 +25,7 @@ use tokio::time::timeout;
 use self::condition::Condition;
 use self::find::Person;
 use crate::cli::args::Change;
-use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
+use crate::cli::args::game::{AtTable, Game, Member, NumberOrOff, OwnTable, Rebuy};
 use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::{aside, grouped, quantity, words};
 use crate::cli::session::{Session, timeline};
@@ -52,9 +53,13 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         Game::Goal { rolls } => {
             return plan::change(session, NightRequest::SetGoal { rolls: rolls.0 }).await;
         }
-        Game::Tournament { come_outs } => {
-            return plan::change(session, NightRequest::SetTournament { come_outs: come_outs.0 })
-                .await;
+        Game::Tournament { come_outs: NumberOrOff(come_outs), fair } => {
+            let request = match (come_outs, fair) {
+                (come_outs, false) => NightRequest::SetTournament { come_outs },
+                (Some(come_outs), true) => NightRequest::SetFairTournament { come_outs },
+                (None, true) => bail!(Usage("--fair needs a tournament: give on, not off".into())),
+            };
+            return plan::change(session, request).await;
         }
         Game::Rebuys { limit } => {
             return plan::change(session, NightRequest::SetRebuys { limit: limit.0 }).await;
@@ -104,8 +109,13 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         }
         Game::Remove(at) => {
             let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
-            let done =
+            let mut done =
                 format!("removed {label} from table {table}; any bets come down or play out");
+            let game = find::hosted(client).await;
+            if game.is_ok_and(|game| game.table == table && game.tournament().is_some()) {
+                done += ". They lose their place in the tournament, unless you readmit them before \
+                         it ends";
+            }
             (OperationRequest::Remove { table, player: key }, change, done)
         }
         Game::Readmit(at) => {

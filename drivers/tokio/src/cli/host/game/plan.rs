@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::api::night::{BACK, BREAK, Hold, NightPlan, counted};
+use bitcraps_host::api::night::{BACK, BREAK, Hold, HoldKind, NightPlan, counted};
 use bitcraps_host::api::{CauseCode, ChatRequest, GameView, NightRequest, NightSettings};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::{Instant, sleep};
 
 use super::condition::{Condition, describe_hold};
-use super::{find, tournament};
+use super::{find, scores, tournament};
 use crate::cli::args::game::Break;
 use crate::cli::exit::refusal;
 use crate::cli::output::aside;
@@ -24,6 +24,8 @@ const BREAK_RULES: &str = "There is one break per roll, and each player gets one
                            The host must be running `bitcraps host`, 0.5 or later";
 pub(crate) const NO_BREAKS: &str =
     "the host has turned breaks off; ask the host to pause the table";
+pub(crate) const TOURNAMENT_REST: &str = "play rests: over half of the players are offline. It \
+                                          goes on when they return, or when the host resumes";
 pub(crate) const LOBBY: &str = "waiting in the lobby until the host says that everybody is in";
 pub(crate) const HOW_TO_START: &str = "When everybody is in, type: start";
 
@@ -49,6 +51,11 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
         NightRequest::SetTournament { come_outs: Some(count) } => {
             format!("{scope} is a tournament: three rounds of {}", counted(count, "come-out"))
         }
+        NightRequest::SetFairTournament { come_outs } => format!(
+            "{scope} is a tournament with the fair terms: three rounds of {}\n{}",
+            counted(come_outs, "come-out"),
+            Condition::of(&game).terms.join("\n")
+        ),
         NightRequest::SetTournament { come_outs: None } => format!("{scope} is not a tournament"),
         _ if game.is_in_lobby() => format!(
             "night {} waits in the lobby at table {}\n{}\nWhen everybody is in, run: bitcraps \
@@ -122,6 +129,7 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
         (true, true) => bail!(refusal(CauseCode::PAUSED, "the table is already paused")),
         (false, false) => bail!(refusal(CauseCode::NO_BREAK, "there is no break")),
         (false, true) if are_breaks_off(&game) => bail!(refusal(CauseCode::BREAKS_OFF, NO_BREAKS)),
+        (true, false) if ignores_back(&game) => bail!(refusal(CauseCode::PAUSED, TOURNAMENT_REST)),
         (true, false) | (false, true) => {}
     }
     client
@@ -161,6 +169,16 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
 /// Returns the break or rest, if the table is paused for one.
 pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
     game.plan.as_ref()?.hold.as_ref().filter(|_| game.paused)
+}
+
+/// Whether a tournament rests because over half of its players are offline.
+pub(crate) fn is_tournament_resting(game: &GameView) -> bool {
+    game.tournament().is_some() && hold(game).is_some_and(|hold| hold.kind == HoldKind::Rest)
+}
+
+/// Whether no player can end the pause. A host of release 0.7.0, which signs no record, lets them.
+pub(crate) fn ignores_back(game: &GameView) -> bool {
+    is_tournament_resting(game) && game.score_check.is_some()
 }
 
 /// Whether the host's program would ignore a request for a break.
@@ -203,6 +221,8 @@ pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
         lines.push("everybody is in: bets are open".into());
     }
     lines.extend(tournament::round_news(before, now));
+    let known = scores::warnings(before);
+    lines.extend(scores::warnings(now).into_iter().filter(|warning| !known.contains(warning)));
     // On other nights, phones come and go without consequence.
     if now.is_in_lobby() || now.tournament().is_some() {
         lines.extend(connection_news(&old, &new, now));

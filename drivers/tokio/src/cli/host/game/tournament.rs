@@ -1,9 +1,9 @@
-//! A tournament as terminals show it: its rounds, the stake that is due, and the winner. The scores
-//! come from the host's program.
+//! A tournament as terminals show it: its rounds, the stake that is due, and the winner. The rules
+//! are in the core, and [`scores`](super::scores) says whether this node has checked the figures.
 
 use std::time::Duration;
 
-use bitcraps_host::api::night::{NightResults, Tournament};
+use bitcraps_host::api::night::{NightResults, Tournament, counted};
 use bitcraps_host::api::{GameView, PlayerView, TableView};
 use bitcraps_protocol::craps::Bet;
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -24,10 +24,15 @@ pub(crate) fn progress(tournament: &Tournament) -> String {
         "round {} of {}, come-out {} of {}, stake {}",
         tournament.round(),
         tournament.stakes.len(),
-        tournament.played % tournament.come_outs.max(1) + 1,
+        tournament.come_out(),
         tournament.come_outs,
         grouped(tournament.stake())
     )
+}
+
+/// Returns the sentence that completes a tournament's rules.
+pub(crate) fn round_length(come_outs: u32) -> String {
+    format!("Each round has {}.", counted(come_outs, "come-out"))
 }
 
 /// Announces a round that has begun since `before`, with the standings.
@@ -52,16 +57,24 @@ pub(crate) fn leaders(game: &GameView) -> Option<(Vec<&str>, i64)> {
     Some((first.map(|row| row.player.called.as_str()).collect(), best))
 }
 
-/// Names the winner, once the table has closed.
+/// Names the winner, once the table has closed and this node has the last scores.
 pub(crate) fn winner(game: &GameView) -> Option<String> {
-    let (names, best) = leaders(game).filter(|_| game.table_name.is_none())?;
+    if game.table_name.is_some() || lacks_last_rolls(game) {
+        return None;
+    }
+    let (names, best) = leaders(game)?;
     let verb = if names.len() == 1 { "wins the tournament" } else { "share first place" };
-    Some(format!("{} {verb} with {}", names.join(" and "), score(best)))
+    let mut first = game.tonight.players.iter().filter(|row| row.place == Some(1));
+    let how = if first.any(|row| !row.roll_off.is_empty()) { ", after a roll-off" } else { "" };
+    Some(format!("{} {verb} with {}{how}", names.join(" and "), score(best)))
 }
 
-/// Returns the sentence about a tournament that has closed. A guest's node names the winner only if
-/// it has heard the scores of the last come-out.
+/// Returns the sentence about a tournament that has closed. Without the host's record, a guest's
+/// node names the winner only if it has heard the scores of the last come-out.
 pub(crate) async fn outcome(client: &Client, game: &GameView) -> Option<String> {
+    if game.table_name.is_none() && lacks_last_rolls(game) {
+        return Some("This node is still checking the last rolls.".into());
+    }
     let winner = winner(game)?;
     let has_heard_all = async {
         let chat = client.lines_of(Some(game.table), None).await.ok()?;
@@ -69,12 +82,18 @@ pub(crate) async fn outcome(client: &Client, game: &GameView) -> Option<String> 
             .tournament
             .filter(Tournament::is_over)
     };
-    // After the close, only the host's node has a plan.
+    // After the close, only the host's node and one with its record have a plan.
     Some(if game.plan.is_some() || has_heard_all.await.is_some() {
         format!("{winner}.")
     } else {
         "This node may lack the last scores; the host's computer has the final ones.".into()
     })
+}
+
+/// Whether this node checks the scores, and further rolls may change them.
+fn lacks_last_rolls(game: &GameView) -> bool {
+    let is_running = |tournament: &Tournament| !tournament.has_ended && !tournament.is_over();
+    game.score_check.is_some() && game.tournament().is_some_and(is_running)
 }
 
 /// Formats a score, which has a sign only if it is negative.
@@ -91,13 +110,11 @@ pub(crate) fn line_bets(table: &TableView, player: &str) -> [u64; 2] {
     })
 }
 
-/// Returns the part of the stake that a player has yet to bet on this roll.
-pub(crate) fn due(tournament: &Tournament, table: &TableView, player: &str) -> u64 {
-    if table.point.is_some() || tournament.is_over() || table.owner == player {
-        return 0;
-    }
-    let [pass, dont_pass] = line_bets(table, player);
-    tournament.stake().saturating_sub(pass.abs_diff(dont_pass))
+/// Returns a player's chips on pass, minus those on don't pass.
+pub(crate) fn line(table: &TableView, player: &str) -> i64 {
+    let [pass, dont_pass] =
+        line_bets(table, player).map(|chips| i64::try_from(chips).unwrap_or(i64::MAX));
+    pass - dont_pass
 }
 
 /// Returns `seat`, or a later view if it shows a new removal from the tournament of `host`. The

@@ -1,6 +1,8 @@
-//! `receipt` and `verify`: export the proof of a roll, and verify it offline.
+//! `receipt` and `verify`: export the proof of a roll, and verify it offline. [`night`] verifies a
+//! whole tournament.
 
 mod explain;
+pub(crate) mod night;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -14,6 +16,7 @@ use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
+use bitcraps_protocol::night::NightProof;
 use bitcraps_protocol::receipt::{
     Asked, ENDS_BYTES, MAGIC, MAGIC_2, MAGIC_3, MAGIC_4, Passed, RECEIPT_BYTES, Receipt, Step,
     Trust,
@@ -34,6 +37,8 @@ const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
 const HEADER_BYTES: usize = 1024;
 const GENESIS_ADVICE: &str = "Name the genesis of the receipt's game with --genesis FILE. The page \
     saves it under \"Check the dice\", and a node has it as `genesis` in its data directory";
+const HEADER_ADVICE: &str = "A header vouches only for the validators of its own epoch, and they \
+    may have changed since this roll: verify with --genesis FILE instead";
 
 pub(crate) async fn write(
     data_dir: &DataDir,
@@ -105,18 +110,17 @@ pub(crate) fn verify(
         round: roll.map(|roll| Round(roll.round)),
         player,
     };
-    let bytes = read(&file)?;
+    let bytes = read_proof(&file)?;
+    if bytes.starts_with(night::MARK) {
+        return night::verify(&bytes, trust, &asked, is_own_network, output);
+    }
     let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
     let result = TrustedVerdict::new(check(&bytes, trust, &asked), genesis);
     output.answer(&result, || verdict_words(&result, decode_receipt(&bytes).as_ref(), trust))?;
     match result.verdict.failed {
         None => Ok(()),
         Some(FailedView { step, why }) if genesis.is_none() && step == Step::Validators.to_string() => {
-            Err(No(format!(
-                "{step}: {why}. A header vouches only for the validators of its own epoch, and they \
-                 may have changed since this roll: verify with --genesis FILE instead"
-            ))
-            .into())
+            Err(No(format!("{step}: {why}. {HEADER_ADVICE}")).into())
         }
         Some(FailedView { step, why }) if is_own_network && step == Step::Network.to_string() => {
             Err(No(format!(
@@ -138,6 +142,22 @@ fn find_genesis(data_dir: &DataDir, path: Option<&Path>) -> anyhow::Result<Genes
         .into()),
         found => Ok(found?),
     }
+}
+
+/// Reads a receipt, or a night's result, which may be larger.
+fn read_proof(path: &Path) -> Result<Vec<u8>, Usage> {
+    let error = match user_file::read(path, FILE_BYTES) {
+        Ok(bytes) => return Ok(bytes),
+        Err(error) => error,
+    };
+    // A pipe cannot be read twice.
+    if user_file::is_over_limit(&error.cause)
+        && path.is_file()
+        && let Ok(Some(fields)) = user_file::read_after(night::MARK, path, NightProof::MAX_BYTES)
+    {
+        return Ok([night::MARK, &fields].concat());
+    }
+    Err(Usage(error.to_string()))
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Usage> {

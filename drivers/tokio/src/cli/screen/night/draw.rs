@@ -13,8 +13,8 @@ use super::super::model::{Game, Screen};
 use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
 use super::{NO_GAME, Page, Row, Wish, text};
 use crate::cli::host::game::condition::{Condition, describe_hold};
-use crate::cli::host::game::plan;
 use crate::cli::host::game::text::wants_rebuy;
+use crate::cli::host::game::{plan, scores};
 use crate::cli::host::standings::{self, Period};
 use crate::cli::output::{grouped, plain};
 
@@ -27,6 +27,8 @@ const NIGHT_OVER: &str = "This night is over. For its result, run: bitcraps stan
 
 const HOST_STOPPED: &str =
     "The host has stopped. Your chips and bets are kept, and play goes on when the host is back.";
+/// [`plan::TOURNAMENT_REST`] in one line.
+const REST: &str = "Over half are offline: play rests until they return or the host resumes.";
 const NO_NAME: &str = "Press n to choose your name.";
 
 type Hint = (&'static str, &'static str);
@@ -41,7 +43,9 @@ pub(in crate::cli::screen) fn page(
     let height = area.height - 2 - FOOT_HEIGHT;
     let body = Rect { x: area.x + 1, y: area.y + 2, width: area.width - 2, height };
     let (title, keys) = match page {
-        Page::Standings { period, first } => standings(screen, *period, *first, buffer, body),
+        Page::Standings { period, first } => {
+            standings(screen, *period, *first, theme, buffer, body)
+        }
         Page::Tools { chosen, .. } => tools(screen, chosen.as_deref(), theme, buffer, body),
     };
     write(buffer, area, 0, &Line::from(format!(" {title}")));
@@ -92,7 +96,7 @@ pub(in crate::cli::screen) fn lobby(
     let area = Rect { x: area.x + 1, width: area.width - 3, ..area };
     let mut row = 0;
     for (paragraph, style) in paragraphs {
-        row += 1 + wrap(buffer, area, row, &paragraph, style, 5);
+        row += 1 + wrap(buffer, area, row, &paragraph, style, 6);
     }
 }
 
@@ -109,6 +113,9 @@ pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<
         if game.is_in_lobby() {
             return name;
         }
+        if plan::is_tournament_resting(game) {
+            return Some(REST.into());
+        }
         if let Some(hold) = plan::hold(game) {
             return Some(format!("{}; B plays on.", describe_hold(game, hold)));
         }
@@ -123,8 +130,16 @@ pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<
                 Some(Condition::of(game).progress).filter(|it| !it.is_empty()).map(|it| it + ".")
             }
         };
-        [progress, name].into_iter().flatten().reduce(|first, second| format!("{first} {second}"))
+        let parts = [progress, name, scores::mark(game).map(String::from)];
+        parts.into_iter().flatten().reduce(|first, second| format!("{first} {second}"))
     })
+}
+
+/// Returns the first point in which the host is wrong. It replaces the [`reminder`], except for the
+/// cause of a pause.
+pub(in crate::cli::screen) fn alarm(screen: &Screen) -> Option<String> {
+    let game = screen.night.game.as_ref().filter(|game| plan::hold(game).is_none())?;
+    scores::warnings(game).first().map(|warning| plain(warning))
 }
 
 fn requests(game: &GameView, table: &Game) -> Option<String> {
@@ -158,6 +173,7 @@ fn standings(
     screen: &Screen,
     period: Period,
     first: usize,
+    theme: Theme,
     buffer: &mut Buffer,
     area: Rect,
 ) -> (String, [Vec<Hint>; 2]) {
@@ -173,15 +189,20 @@ fn standings(
         write(buffer, area, 0, &Line::from(Span::styled(why, FAINT)));
         return ("Standings".to_owned(), keys);
     };
+    // Many players would push the verdict out of sight.
+    let warning = scores::warnings(game).into_iter().next();
+    let top = warning.map_or(0, |warning| wrap(buffer, area, 0, &plain(&warning), theme.bad(), 2));
     let mut lines = standings::lines(game, period).into_iter();
-    write(buffer, area, 0, &Line::from(Span::styled(lines.next().unwrap_or_default(), BOLD)));
+    write(buffer, area, top, &Line::from(Span::styled(lines.next().unwrap_or_default(), BOLD)));
+    let wrapped = |text: &str| wrap_lines(&plain(text), area.width.into());
+    let verdict = standings::verdict(game, period).into_iter().map(|line| wrapped(&line));
+    let rows = lines.map(|line| vec![line]).chain(verdict).skip(first).flatten();
     let advice = screen.night.is_host.then(|| text::BANK_ADVICE.to_owned());
     let terms = Some(Condition::of(game).terms.join(" ")).filter(|terms| !terms.is_empty());
     let notes = [terms, advice].into_iter().flatten();
-    let notes =
-        notes.flat_map(|note| once(String::new()).chain(wrap_lines(&note, area.width.into())));
+    let notes = notes.flat_map(|note| once(String::new()).chain(wrapped(&note)));
     let notes = notes.map(|note| Span::styled(note, FAINT));
-    for (row, line) in (1..area.height).zip(lines.skip(first).map(Span::raw).chain(notes)) {
+    for (row, line) in (top + 1..area.height).zip(rows.map(Span::raw).chain(notes)) {
         write(buffer, area, row, &Line::from(line));
     }
     (format!("Standings · {}", period.title(game)), keys)

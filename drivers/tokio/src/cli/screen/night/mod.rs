@@ -253,6 +253,7 @@ impl Screen {
             }
             ('B', Some(game)) if game.is_in_lobby() => plan::LOBBY,
             ('B', Some(game)) if !game.paused && plan::are_breaks_off(game) => plan::NO_BREAKS,
+            ('B', Some(game)) if plan::ignores_back(game) => plan::TOURNAMENT_REST,
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",
             ('B', Some(game)) => return Some(self.say(if game.paused { BACK } else { BREAK })),
             (_, Some(_)) if is_owner => "you host this game: press H to approve re-buys",
@@ -293,7 +294,10 @@ impl Screen {
             }
             Page::Standings { period, first } => {
                 let game = self.night.game.as_ref();
-                let rows = game.map_or(0, |game| standings::lines(game, period).len() - 1);
+                let rows = game.map_or(0, |game| {
+                    standings::lines(game, period).len() - 1
+                        + standings::verdict(game, period).len()
+                });
                 let (period, first) = match (code, period) {
                     (KeyCode::Char(' '), Period::Tonight) => (Period::Overall, 0),
                     (KeyCode::Char(' '), Period::Overall) => (Period::Tonight, 0),
@@ -378,6 +382,12 @@ impl Screen {
         let (verb, operation) = match (letter, row.wish) {
             ('r', _) if row.is_removed => {
                 ("readmitting", OperationRequest::Readmit { table, player })
+            }
+            ('r', _)
+                if self.night.game.as_ref().is_some_and(|game| game.tournament().is_some()) =>
+            {
+                let label = format!("removing {}, who loses their place", row.label);
+                return self.act(&label, OperationRequest::Remove { table, player });
             }
             ('r', _) => ("removing", OperationRequest::Remove { table, player }),
             ('m', _) if row.is_muted => ("unmuting", OperationRequest::Unmute { table, player }),

@@ -20,12 +20,14 @@ use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
 use crate::cli::host::game::condition::Condition;
 use crate::cli::host::game::text::news;
-use crate::cli::host::game::tournament;
+use crate::cli::host::game::{scores, tournament};
 use crate::cli::host::{game, standings};
 use crate::cli::output::{aside, grouped, seat};
 use crate::cli::session::Session;
 
 const SCORES_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The longest wait for this node's check of a tournament that has closed.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Prints the changes of the night. In a tournament, it also follows the table, for the player's
 /// position and the automatic steps.
@@ -91,7 +93,10 @@ fn announce(
     if !news.is_empty() && now.host.peer == own {
         news.push("Answer with: admit PLAYER, rebuy PLAYER or decline PLAYER".into());
     }
-    news.extend(before.and_then(|before| tournament::round_news(before, now)));
+    if let Some(round) = before.and_then(|before| tournament::round_news(before, now)) {
+        news.push(round);
+        news.extend(scores::summary(now));
+    }
     print_new(session, &[], &news)
 }
 
@@ -178,15 +183,27 @@ fn contest(game: &GameView, own: &str) -> Vec<String> {
         .then(|| "To be counted in tonight, you need a seat: sit".to_owned());
     let advice = (is_host && race.is_some()).then(|| text::BANK_ADVICE.to_owned());
     let name = text::is_unnamed(game, own).then(|| "To choose your name, type: name NAME".into());
-    let lines = [lobby, seat, name, race, advice].into_iter().flatten();
-    Condition::of(game).terms.into_iter().chain(lines).collect()
+    let rest = game::plan::is_tournament_resting(game)
+        .then(|| text::sentence(game::plan::TOURNAMENT_REST));
+    let lines = [lobby, rest, seat, name, race, advice].into_iter().flatten();
+    Condition::of(game).terms.into_iter().chain(lines).chain(scores::warnings(game)).collect()
 }
 
 /// Names a tournament's winner and the way to the next night, after a table of `host` has closed.
 pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str) {
-    let Ok(game) = session.client.game(host).await else { return };
+    let deadline = Instant::now() + CHECK_TIMEOUT;
+    let game = loop {
+        let Ok(game) = session.client.game(host).await else { return };
+        if !scores::is_pending(&game) || Instant::now() >= deadline {
+            break game;
+        }
+        sleep(SCORES_POLL_INTERVAL).await;
+    };
     if let Some(outcome) = tournament::outcome(&session.client, &game).await {
         aside(&outcome);
+    }
+    if game.table_name.is_none() {
+        scores::lines(&game).iter().for_each(|line| aside(line));
     }
     let GameView { night, table, table_name, .. } = game;
     aside(&match table_name {

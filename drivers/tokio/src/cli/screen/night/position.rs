@@ -31,16 +31,13 @@ impl Position {
         if *own == game.host.peer || is_paused && game.is_in_lobby() {
             return None;
         }
-        let polled = game.tournament()?;
-        // The game is polled, but the chat follows events, so it has a new stake sooner.
-        let heard = NightPlan::from_chat(game, &view.chat).and_then(|plan| plan.tournament);
-        let tournament =
-            heard.filter(|it| it.played >= polled.played).unwrap_or_else(|| polled.clone());
+        let tournament = latest(game, view)?;
+        let has_point = view.table.point.is_some();
         Some(Self {
-            due: tournament::due(&tournament, &view.table, own),
+            due: tournament.due(tournament::line(&view.table, own), has_point),
             line: tournament::line_bets(&view.table, own),
             on_table: view.seat.on_table,
-            is_come_out: view.table.point.is_none(),
+            is_come_out: !has_point,
             round: view.table.round,
             own: own.clone(),
             tournament,
@@ -76,7 +73,7 @@ impl Position {
     }
 
     pub(in crate::cli::screen) fn limit(&self) -> u64 {
-        self.tournament.limit(&self.own)
+        self.tournament.position(&self.own, !self.is_come_out).limit
     }
 
     pub(in crate::cli::screen) fn progress(&self) -> String {
@@ -85,14 +82,15 @@ impl Position {
 
     /// Formats the score and the limit: `score -20, limit 25`.
     pub(in crate::cli::screen) fn purse(&self) -> String {
-        let score = match self.tournament.score(&self.own) {
-            Some(result) => format!("score {}", tournament::score(result.score)),
-            None if self.tournament.scores.is_empty() => {
-                format!("score {}", grouped(self.tournament.chips))
-            }
-            None => "no score yet".into(),
+        let position = self.tournament.position(&self.own, !self.is_come_out);
+        let is_late =
+            self.tournament.score(&self.own).is_none() && !self.tournament.scores.is_empty();
+        let score = if is_late {
+            "no score yet".into()
+        } else {
+            format!("score {}", tournament::score(position.result.score))
         };
-        format!("{score}, limit {}", grouped(self.limit()))
+        format!("{score}, limit {}", grouped(position.limit))
     }
 
     /// Warns of bets above the limit.
@@ -104,10 +102,11 @@ impl Position {
     /// Says what the player needs to win, before the last come-out.
     pub(in crate::cli::screen) fn target(&self, game: &GameView) -> Option<String> {
         let tournament = &self.tournament;
-        if !self.is_come_out || tournament.length().checked_sub(tournament.played) != Some(1) {
+        if !self.is_come_out || tournament.come_outs_left() != 1 {
             return None;
         }
-        let placed = |key: &str| tournament.score(key).filter(|it| tournament.has_place(*it));
+        let placed =
+            |key: &str| tournament.score(key).filter(|_| tournament.position(key, false).has_place);
         let own = placed(&self.own)?.score;
         let others = game.tonight.players.iter().filter(|row| row.player.peer != self.own);
         let rivals =
@@ -121,4 +120,23 @@ impl Position {
         };
         Some(format!("Last come-out, stake {}: {need}.", grouped(tournament.stake())))
     }
+}
+
+/// Returns the terms and scores. The game is polled, but the chat follows events, so it has a new
+/// stake sooner.
+fn latest(game: &GameView, view: &Game) -> Option<Tournament> {
+    let mut polled = game.tournament()?.clone();
+    let heard = NightPlan::from_chat(game, &view.chat).and_then(|plan| plan.tournament);
+    let Some(heard) = heard.filter(|heard| heard.played >= polled.played) else {
+        return Some(polled);
+    };
+    if game.score_check.is_none() {
+        return Some(heard);
+    }
+    // Checked scores never yield to the chat, and only rolls that they lack can raise the stake.
+    let unscored = polled.next_roll.map_or(0, |next| view.table.round.saturating_sub(next));
+    if u64::from(heard.played - polled.played) <= unscored {
+        polled.played = heard.played;
+    }
+    Some(polled)
 }

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use bitcraps_host::api::{GameView, PlayerView, RankView};
 
+use crate::cli::host::game::scores;
 use crate::cli::output::labels::has_name;
 use crate::cli::output::seat::capital;
 use crate::cli::output::{grouped, signed};
@@ -25,7 +26,9 @@ pub(in crate::cli::screen) fn race(game: &GameView, own: &str) -> Option<String>
     let place = match row.place {
         Some(place) => ordinal(place),
         None if is_bank && has_played => "No place (bank's account)".into(),
-        None if row.score.is_some() => "No place (skipped too many)".into(),
+        None if row.score.is_some() => {
+            format!("No place ({})", scores::reason_for_no_place(row.is_banned))
+        }
         None if row.is_late && has_played => "No place (came late)".into(),
         None => return None,
     };

@@ -3,14 +3,14 @@
 use std::time::{Duration, Instant};
 
 use bitcraps_api::HostingView;
-use bitcraps_host::api::night::{NightPlan, NightResults, Term};
+use bitcraps_host::api::night::{Hold, HoldKind, NightPlan, NightResults, Term};
 use bitcraps_host::api::{GameView, LineView, OperationRequest};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};
 use super::{ANNA, BERT, Fixture, Game, Request, Screen, press};
 use crate::cli::host::game::condition::Condition;
-use crate::cli::host::game::{plan, tournament};
+use crate::cli::host::game::{plan, scores, tournament};
 use crate::cli::host::standings::{self, Period};
 use crate::cli::screen::night::plain;
 
@@ -24,6 +24,16 @@ fn night(played: u32, scores: [i64; 2]) -> GameView {
     game.round = Some(1);
     game.apply(&NightResults { tournament: plan.tournament.clone(), ..NightResults::default() });
     game.plan = Some(plan);
+    game
+}
+
+/// Adds the verdict of a node that has scored seven rolls, with these `changes`.
+fn checked(mut game: GameView, changes: Value) -> GameView {
+    let mut check =
+        json!({"is_computed": true, "rolls": 7, "is_final": false, "alarms": [], "claims": []});
+    let Value::Object(changes) = changes else { panic!("{changes}") };
+    check.as_object_mut().unwrap().extend(changes);
+    game.score_check = serde_json::from_value(check).unwrap();
     game
 }
 
@@ -174,6 +184,123 @@ fn notice_raises_the_stake_before_the_game_is_read_again() {
     let text = Term::Tournament(night(2, [480, 520]).tournament().cloned()).notice();
     view.chat.push(LineView { from: CLEO.to_string(), at_ms: 0, text });
     assert_eq!(sent(&mut screen(view, night(1, [480, 520])), "p"), bet(1, "pass", 25));
+}
+
+#[test]
+fn checked_scores_do_not_yield_to_the_chat() {
+    let mut view = awaited(&Fixture::new().sit().bet(&[("pass", 10)]).roll(1, 1));
+    let text = Term::Tournament(night(2, [900, 520]).tournament().cloned()).notice();
+    view.chat.push(LineView { from: CLEO.to_string(), at_ms: 0, text });
+    let state = |next_roll| {
+        let mut night = checked(night(1, [480, 520]), json!({}));
+        night.plan.as_mut().unwrap().tournament.as_mut().unwrap().next_roll = Some(next_roll);
+        plain::position(&night, &view).remove(0)
+    };
+    assert_eq!(state(1), "Round 2 of 3, come-out 1 of 2, stake 25; score 480, limit 480.");
+    assert_eq!(state(2), "Round 1 of 3, come-out 2 of 2, stake 10; score 480, limit 480.");
+}
+
+#[test]
+fn latecomer_during_a_point_has_missed_that_come_out_too() {
+    let mut night = night(3, [0, 0]);
+    let bert = json!({"score": 530, "missed": 0, "skipped": 0});
+    let terms = json!({"chips": 500, "stakes": [10, 25, 50], "come_outs": 8, "played": 3,
+                       "scores": {"b2b2b2b2": bert}});
+    night.plan = serde_json::from_value(json!({"tournament": terms})).unwrap();
+    let come_out = Fixture::new().sit().bet(&[("bert pass", 10), ("pass", 10)]);
+    let state = |table: &Fixture| plain::position(&night, &awaited(table)).remove(0);
+    assert_eq!(
+        state(&come_out),
+        "Round 1 of 3, come-out 4 of 8, stake 10; no score yet, limit 470."
+    );
+    let point = come_out.roll(3, 3);
+    assert_eq!(state(&point), "Round 1 of 3, come-out 4 of 8, stake 10; no score yet, limit 460.");
+}
+
+#[test]
+fn table_and_standings_show_the_verdict_and_an_alarm() {
+    const WARNING: &str =
+        "WARNING: The host gives bert a score of 900, but the rolls give a score of";
+    let [signed, computed] =
+        [900, 520].map(|score| json!({"score": score, "missed": 10, "skipped": 1}));
+    let alarm = json!({"type": "wrong_score", "player": BERT.to_string(), "signed": signed,
+                       "computed": computed});
+    let night = night(2, [480, 520]);
+    for (night, at_table, in_standings) in [
+        (night.clone(), "Scores: the host's word.", "this computer has not checked them."),
+        (
+            checked(night.clone(), json!({})),
+            "Scores checked.",
+            "on this computer, from 7 rolls so far.",
+        ),
+        (checked(night.clone(), json!({"alarms": [alarm]})), WARNING, WARNING),
+        (checked(night, json!({"alarms": [alarm]})), "\n 520.", "The host's record is wrong."),
+    ] {
+        let mut screen = screen(awaited(&Fixture::new().sit()), night);
+        assert!(picture(&screen).contains(at_table), "{}", picture(&screen));
+        press(&mut screen, "s");
+        assert!(picture(&screen).contains(in_standings), "{}", picture(&screen));
+    }
+}
+
+#[test]
+fn closed_night_shows_its_roll_off_its_ban_and_the_hosts_claims() {
+    let closed = |banned: &[String], verdict| {
+        let result = json!({"score": 60, "missed": 0, "skipped": 0});
+        let terms = json!({"chips": 500, "stakes": [10, 25, 50], "come_outs": 2, "played": 4,
+                           "is_fair": true, "has_ended": true, "banned": banned,
+                           "scores": {ANNA.to_string(): result, BERT.to_string(): result}});
+        let mut game = night(4, [0, 0]);
+        game.plan = serde_json::from_value(json!({"tournament": terms})).unwrap();
+        game.apply(&NightResults {
+            tournament: game.tournament().cloned(),
+            ..NightResults::default()
+        });
+        (game.round, game.table_name) = (None, None);
+        checked(game, verdict)
+    };
+    let tied = closed(&[], json!({"is_final": true}));
+    assert!(
+        tournament::winner(&tied)
+            .unwrap()
+            .ends_with("wins the tournament with 60, after a roll-off")
+    );
+    let rows = standings::lines(&tied, Period::Tonight);
+    assert!(rows[1..3].iter().all(|row| row.contains("  roll-off ")), "{rows:#?}");
+
+    let claims = json!([{"type": "banned", "player": BERT.to_string()}]);
+    let mut banned = closed(&[BERT.to_string()], json!({"is_final": true, "claims": claims}));
+    assert_eq!(tournament::winner(&banned).unwrap(), "anna wins the tournament with 60");
+    assert_eq!(
+        standings::lines(&banned, Period::Tonight)[2],
+        "-  bert        500      20  -480     60       0  banned"
+    );
+    assert_eq!(
+        scores::lines(&banned),
+        [
+            "Final scores checked on this computer, from 7 rolls.",
+            "These points rest on the host's word:",
+            "- bert is banned, and gets no place."
+        ]
+    );
+    banned.plan.as_mut().unwrap().tournament.as_mut().unwrap().has_ended = false;
+    assert_eq!(tournament::winner(&banned), None, "further rolls may change the places");
+}
+
+#[test]
+fn rest_names_its_cause_and_no_player_can_end_it() {
+    let playing = checked(night(2, [480, 520]), json!({}));
+    let mut resting = playing.clone();
+    resting.paused = true;
+    resting.plan.as_mut().unwrap().hold = Some(Hold::new(HoldKind::Rest, None, 0));
+    let news = format!("{}; to play on, type: resume", plan::TOURNAMENT_REST);
+    assert_eq!(plan::news(&playing, &resting), [news]);
+    assert!(Condition::of(&resting).progress.starts_with(plan::TOURNAMENT_REST));
+    let mut screen = screen(awaited(&Fixture::new().sit()), resting);
+    let shown = picture(&screen);
+    assert!(shown.contains("Over half are offline: play rests until they return"), "{shown}");
+    assert_eq!(sent(&mut screen, "B"), []);
+    assert!(screen.notice.text.ends_with("when the host resumes"), "{:?}", screen.notice);
 }
 
 #[test]
