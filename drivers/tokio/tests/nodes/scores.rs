@@ -164,8 +164,11 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     stop(&mut night.anna).await;
     stop(&mut night.host).await;
     for home in [&host, &anna] {
+        assert_eq!(outputs(home, &["standings", "--night", "1"]).await.0, 0);
+        // The exit code of a stopped node is released.
+        assert_eq!(outputs(home, &["--json", "standings"]).await.0, 3);
         let (code, shown, note) = outputs(home, &["standings"]).await;
-        assert_eq!(code, 0);
+        assert_eq!(code, 3);
         assert!(shown.contains(&format!(" {score}       0\n")) && shown.contains(CHECKED));
         assert!(note.contains("the node is not running") && !note.contains("no record"));
         assert_eq!(proved_result(home, &directory.join("friday.night")).await, json!([1, score]));

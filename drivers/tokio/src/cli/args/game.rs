@@ -29,7 +29,7 @@ tables and earlier nights. Received chips came from transfers and other tables t
 Only players who bet by the last counted roll get a place, and the host's account never does.
 In a tournament, the score decides the place, and missed is the sum of the stakes that were not bet.
 Your node computes the scores itself, and warns if the host has signed others.
-A full node's standings also work while it is stopped.";
+A stopped full node prints its last standings; without --night or --nights, it then exits with 3.";
 
 /// The way to a rematch on other terms.
 pub(crate) const OTHER_RULES: &str = "Before `again`, you can change goal, rebuys and tournament. \

@@ -162,11 +162,10 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             aside(if stays_awake { SLEEP_PREVENTED } else { SLEEP_NOT_PREVENTED });
             has_started.send_replace(true);
             running.back_up_game();
-            let own = running.address().peer.to_string();
             let trust = validators::trust(running);
             tokio::select! {
                 never = driver.run(requests) => match never {},
-                ended = news::report(session, &own, &humans) => ended,
+                ended = news::report(session, running.handle(), &humans) => ended,
                 never = fast_clock::report(running.handle()) => match never {},
                 never = announce::bluetooth::report(running, session.output) => match never {},
                 never = reach::watch(running, session.output, print_link) => match never {},

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{GameView, PersonView, bank_name};
+use bitcraps_host::runtime::Handle;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -23,8 +24,13 @@ const NAME_POLLS: u32 = 20;
 /// The polls for which the closing lines wait for the node's own check of a tournament.
 const CHECK_POLLS: u32 = 40;
 
-/// Prints the changes of the game of `host`. Returns only if printing fails.
-pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> anyhow::Result<()> {
+/// Prints the changes of the node's own game. Returns only if printing fails.
+pub(super) async fn report(
+    session: &Session,
+    node: &Handle,
+    humans: &Humans,
+) -> anyhow::Result<()> {
+    let host = &node.status().peer.to_string();
     let mut before = None;
     let mut asking = KeyRequests::default();
     let mut unnamed = Unnamed::default();
@@ -34,6 +40,8 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(mut game) = session.client.game(host).await
             && is_settled(&game, &mut check_polls)
+            // A table that is being replaced in its lobby has not ended a night.
+            && !(node.is_night_starting() && before.as_ref().is_some_and(GameView::is_in_lobby))
         {
             // Bots and unnamed newcomers take up room too.
             let full = room::news(before.as_ref(), &game);

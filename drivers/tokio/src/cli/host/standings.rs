@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::night::{Check, NightResults};
-use bitcraps_host::api::{GameView, HistoryQuery, RankView, StandingsView, parse_peer};
+use bitcraps_host::api::{
+    CauseCode, Code, GameView, HistoryQuery, RankView, RequestError, StandingsView, parse_peer,
+};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
 use ratatui::text::Span;
@@ -94,10 +96,14 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
     let csv = csv.then_some(if wide { COLUMNS.len() } else { NARROW_COLUMNS });
     let is_numbered = nights || night.is_some();
     let (game, source) = current(&session.client, game.host, is_numbered).await?;
-    if source == Source::Journal {
-        let earlier =
-            if is_numbered { "" } else { ". For other nights, use --nights or --night N" };
-        aside(&format!("{STOPPED}{earlier}"));
+    // Programs tell from the exit code that the node has stopped, and read JSON as a success.
+    let is_stale = source == Source::Journal && !is_numbered;
+    let stopped = stopped_error(game.night);
+    if is_stale && session.output.json {
+        return Err(stopped);
+    }
+    if source == Source::Journal && is_numbered {
+        aside(STOPPED);
     }
     let game = with_bettors(&session.client, game).await;
     if nights {
@@ -124,13 +130,25 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
     }
     if let Some(columns) = csv {
         let section = |period: &Period| (period.name().to_owned(), &game, *period);
-        return print_csv(columns, &periods.iter().map(section).collect::<Vec<_>>());
+        print_csv(columns, &periods.iter().map(section).collect::<Vec<_>>())?;
+    } else {
+        session.output.answer(&Report::of(&game, periods), || {
+            let section =
+                |period: &Period| format!("{}\n{}", period.title(&game), text(&game, *period));
+            periods.iter().map(section).collect::<Vec<_>>().join("\n\n")
+        })?;
     }
-    session.output.answer(&Report::of(&game, periods), || {
-        let section =
-            |period: &Period| format!("{}\n{}", period.title(&game), text(&game, *period));
-        periods.iter().map(section).collect::<Vec<_>>().join("\n\n")
-    })
+    if is_stale { Err(stopped) } else { Ok(()) }
+}
+
+/// Returns the error of a node that has stopped in this `night`.
+fn stopped_error(night: u32) -> anyhow::Error {
+    let message = format!(
+        "the node is not running, so it has only the standings from when it stopped. To read them \
+         without this error, use --night {night} or --nights"
+    );
+    ClientError::Refused(RequestError::new(Code::Unreachable, CauseCode::NODE_UNREACHABLE, message))
+        .into()
 }
 
 /// Formats one period, with the verdict on a tournament's scores.

@@ -262,6 +262,7 @@ impl<'a> Driver<'a> {
         self.director.clone().handle(&scene, input.clone()).map_err(refusal)?;
         let failed = |error| RequestError::new(Code::Failed, cause(&error), sentence(&error));
         let has_lobby = self.director.lobby() == Lobby::Waiting;
+        let _starting = self.running.handle().begin_night();
         close_unplayed(&self.client, self.table).await.map_err(failed)?;
         self.step(input).await?;
         self.play_again(has_lobby, false).await
