@@ -43,11 +43,12 @@ impl SeatWitness {
         if table.point().is_some() {
             return;
         }
-        // A bet from before the witness began may have been returned already.
-        let has_seen_start = before.is_some() || table.is_paused();
-        let known = self.lines.entry(round).or_insert(has_seen_start.then_some(0));
         let line = line_of(table, player);
         let is_seated = table.seats().iter().any(|seat| seat.player == player);
+        // A bet may have been returned already: one from before the witness began, or one that has
+        // stayed up from an earlier come-out, as Don't pass does after a push.
+        let has_seen_start = is_seated && (before.is_some() || table.is_paused());
+        let known = self.lines.entry(round).or_insert(has_seen_start.then_some(0));
         if is_betting {
             *known = None;
         } else if line != 0 {
