@@ -26,6 +26,14 @@ pub struct Position {
     pub has_place: bool,
 }
 
+impl Position {
+    /// Returns the limit without the stake that a broke player is given, which counts only on the
+    /// line.
+    pub fn own_limit(&self) -> u64 {
+        self.result.limit(0)
+    }
+}
+
 /// One row of a tournament's standings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
