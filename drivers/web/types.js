@@ -62,7 +62,7 @@
  * @property {number} [lead_ms] How far block time was ahead of the node's clock then. Releases up to 0.5.0 leave it out.
  * @property {number | null} first_round A table can serve several nights.
  * @property {{rolls: number, last_round: number} | null} goal
- * @property {{limit: number, max_bought_in: number} | null} rebuys
+ * @property {{limit: number, max_bought_in?: number} | null} rebuys A notice has no amount.
  * @property {Hold | null} hold
  * @property {{round: number, players: Record<string, number>} | null} next_break The earliest round, and each player's earliest time.
  * @property {boolean} [breaks_off] Any node knows it. Releases up to 0.5.0 leave it out.
@@ -92,7 +92,7 @@
  */
 
 /**
- * A night of three rounds, in which a rising stake is due at every come-out.
+ * A night of three rounds, in which a rising stake is due at every come-out. The core reads further fields.
  *
  * @typedef {object} Tournament
  * @property {number} chips The score with which everybody starts.
@@ -101,8 +101,22 @@
  * @property {number} played The number of come-outs whose line bets are decided.
  * @property {number | null} next_roll The table's round of the first roll that the scores lack; `null` in a notice.
  * @property {Record<string, Score>} scores By key or prefix. It is empty until the first roll.
- * @property {{player: string, line: number, is_over: boolean}[]} [freed] The line bets that were returned with a freed
- *   seat, and still count. Don't pass is negative.
+ * @property {boolean} [is_fair] Whether it has the fair terms. A notice does not say.
+ * @property {boolean} [has_ended] Whether the table has closed.
+ * @property {string[]} [banned]
+ */
+
+/**
+ * The result of the page's own check of a tournament. The sentences name players by key.
+ *
+ * @typedef {object} Report
+ * @property {Tournament} tournament The page's own scores if `is_computed`, and else those that the host has signed.
+ * @property {boolean} is_computed
+ * @property {string} summary
+ * @property {string[]} alarms The points in which the host is wrong.
+ * @property {string[]} claims The inputs of the scores that rest on the host's word.
+ * @property {number | null} wanted_roll The round whose receipt the check needs next.
+ * @property {boolean} has_proof Whether the node has all that the result's file needs.
  */
 /** @typedef {{score: number, missed: number, skipped: number}} Score `missed` counts chips, and `skipped` come-outs. */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */

@@ -13,6 +13,7 @@ import { Game } from './table/game.js';
 import { connectChat, connectHeader, emptyHeader } from './table/header.js';
 import { later, preload } from './ui/later.js';
 import { holdEntries } from './night/hold.js';
+import { useRulesOf } from './night/rules.js';
 import { isSandbox } from './node/routes.js';
 import { Members } from './social/members.js';
 import { Presence } from './tournament/presence.js';
@@ -35,6 +36,7 @@ const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 
 const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
+useRulesOf(node);
 const game = new Game(node);
 // The sandbox seats its visitor through this.
 dispatchEvent(new CustomEvent('game', { detail: game }));

@@ -13,7 +13,7 @@ use core::cell::UnsafeCell;
 use bitcraps_api::RequestError;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::LinkId;
-use bitcraps_protocol::time::Time;
+use bitcraps_protocol::time::{BlockTime, Time};
 use bytes::Bytes;
 use dlmalloc::GlobalDlmalloc;
 use serde::Serialize;
@@ -268,6 +268,51 @@ pub extern "C" fn tool() -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
     instance.answer(crate::call_tool(&input))
+}
+
+/// Applies the rule of a night that the input buffer names.
+#[unsafe(no_mangle)]
+pub extern "C" fn rule() -> u32 {
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    instance.answer(read(&input).map(crate::rules::Call::answer))
+}
+
+/// Takes over what an earlier visit has stored as `records` and as `witness`, which the input buffer
+/// has with a space between them. Until then, the page remembers no line bets.
+#[unsafe(no_mangle)]
+pub extern "C" fn restore_nights() {
+    let Instance { input, page: Some(page), .. } = instance() else { return };
+    let stored = String::from_utf8_lossy(input);
+    let (records, witness) = stored.split_once(' ').unwrap_or_default();
+    page.restore_nights(records, witness);
+}
+
+/// Chooses the nights whose scores are checked. The input buffer lists them, the latest last.
+#[unsafe(no_mangle)]
+pub extern "C" fn check_nights(now: f64) -> u32 {
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    let chosen =
+        instance.page().and_then(|page| page.check_nights(time(now), &read::<Vec<_>>(&input)?));
+    instance.answer(chosen)
+}
+
+/// Outputs the checked scores of the night with this start, or `null` without its record.
+#[unsafe(no_mangle)]
+pub extern "C" fn night_report(started_ms: f64) -> u32 {
+    let instance = instance();
+    let report = instance.page().map(|page| page.night_report(BlockTime(started_ms as u64)));
+    instance.answer(report)
+}
+
+/// Outputs the file with that night's result, or nothing if it is incomplete. Each line of the input
+/// buffer has a player's key, a space and a name.
+#[unsafe(no_mangle)]
+pub extern "C" fn night_proof(started_ms: f64) {
+    let Instance { input, output, page, .. } = instance();
+    let (started, names) = (BlockTime(started_ms as u64), String::from_utf8_lossy(input));
+    *output = page.as_ref().and_then(|page| page.night_proof(started, &names)).unwrap_or_default();
 }
 
 /// Verifies the receipt in the input buffer.

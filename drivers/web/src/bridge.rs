@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use core::cell::{Cell, RefCell};
+use core::cell::{Cell, RefCell, RefMut};
 use core::future::{Future, poll_fn};
 use core::task::Poll;
 use core::time::Duration;
@@ -22,6 +22,9 @@ use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::node::QueryError;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
+
+use crate::scores::Scores;
+use crate::witness::Witnesses;
 
 /// How long the latest header counts as current, so that entries proved for it are served from
 /// cache.
@@ -77,6 +80,8 @@ struct Shared {
     height: Height,
     /// Pushed entries below this height are known to be outdated.
     min_height: Height,
+    scores: Scores,
+    witnesses: Witnesses,
 }
 
 impl Bridge {
@@ -214,6 +219,16 @@ impl Bridge {
             Poll::Pending
         })
         .await;
+    }
+
+    /// Borrows the checks of the tournaments. No other method may be called meanwhile.
+    pub(crate) fn scores(&self) -> RefMut<'_, Scores> {
+        RefMut::map(self.0.borrow_mut(), |shared| &mut shared.scores)
+    }
+
+    /// Borrows the memory of the player's line bets. No other method may be called meanwhile.
+    pub(crate) fn witnesses(&self) -> RefMut<'_, Witnesses> {
+        RefMut::map(self.0.borrow_mut(), |shared| &mut shared.witnesses)
     }
 
     pub(crate) fn now(&self) -> Time {

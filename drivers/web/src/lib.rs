@@ -30,7 +30,10 @@ mod page;
 mod preview;
 mod request;
 mod routes;
+#[cfg(target_arch = "wasm32")]
+mod rules;
 mod scene;
+mod scores;
 mod setup;
 mod submissions;
 #[cfg(test)]
@@ -38,6 +41,7 @@ mod tests;
 mod tool;
 mod voucher;
 mod watch;
+mod witness;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};

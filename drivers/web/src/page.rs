@@ -41,6 +41,8 @@ use crate::setup::{Setup, Start, bad};
 use crate::submissions::Submissions;
 use crate::watch::watch;
 
+mod nights;
+
 const FRAME_BYTES: u32 = 65_535;
 /// The transport number of `HOST:PORT` endpoints.
 const TCP: u8 = 0;
@@ -392,6 +394,7 @@ impl Page {
                 break;
             }
         }
+        self.exchange_records();
         while let Some(event) = self.bridge.event() {
             self.outputs.push_back(PageOutput::Event(event));
         }

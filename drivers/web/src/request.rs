@@ -279,7 +279,14 @@ impl RequestContext {
         loop {
             let found = proofs::receipt(|it| self.bridge.prove(it), table, round, None).await;
             match found {
-                Ok(found) => return Ok(found),
+                Ok(found) => {
+                    self.bridge.scores().add_receipt(&found.0);
+                    return Ok(found);
+                }
+                Err(failure) if failure.code == Code::NotFound => {
+                    self.bridge.scores().note_missing_receipt(table, round);
+                    return Err(failure);
+                }
                 Err(failure) if failure.code != Code::Busy || attempts == RECEIPT_RETRIES => {
                     return Err(failure);
                 }
@@ -300,8 +307,13 @@ impl RequestContext {
             None => operation,
         };
         let roll = operation.roll();
-        let id = bridge.submit(Command::Operate(operation.into_operation()?), roll).await?;
+        let operation = operation.into_operation()?;
+        let change = bridge.witnesses().note_operation(&operation);
+        let id = bridge.submit(Command::Operate(operation), roll).await?;
         let outcome = bridge.settled(id).await;
+        if let (Some(change), Outcome::Final { height, .. }) = (change, &outcome) {
+            bridge.witnesses().note_final(change, *height);
+        }
         bridge.changed();
         let rolled = match (&outcome, roll) {
             (Outcome::Final { .. }, Some((table, round))) => {

@@ -109,6 +109,8 @@ impl Watch {
     }
 
     fn on_table(&mut self, header: &Header, entry: Box<TableEntry>) -> bool {
+        self.bridge.scores().note_round(self.id, entry.table.round());
+        self.bridge.witnesses().observe(self.id, header.height, &entry.table);
         let at = next(header.height, header.time);
         let may_roll = [Some(Player(self.player.0)), None]
             .map(|by| entry.table.roll_refusal(by, at).is_none());
@@ -142,7 +144,10 @@ impl Watch {
     async fn read_receipt(&mut self) -> bool {
         let Some(round) = self.unproved else { return false };
         let found = proofs::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
-        self.unproved.take_if(|_| found.is_ok()).is_some()
+        let Ok((receipt, _)) = found else { return false };
+        self.bridge.scores().add_receipt(&receipt);
+        self.unproved = None;
+        true
     }
 
     async fn read_account_and_game(&mut self) -> bool {

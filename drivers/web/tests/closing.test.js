@@ -11,6 +11,7 @@ import { RollLog } from '../page/night/log.js';
 import { ranking } from '../page/night/ranking.js';
 import { NightRecord } from '../page/night/record.js';
 import { summaryOf } from '../page/night/summary.js';
+import './rules.js';
 import { Night } from './network.js';
 import { PHONE, WIDE, arrive, atTable, choose, go, place, visit, wrong } from './people.js';
 import { keyOf, scene } from './scenes.js';

@@ -15,7 +15,6 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { ROUNDS } from '../page/night/tournament.js';
 import { Night } from './network.js';
 import { stepsOf, uncoveredCentre } from './one-player.js';
 import { PATIENCE } from './people.js';
@@ -27,6 +26,7 @@ import { BLANK, chromiumTab, firefoxTab, webkitTab } from './tabs.js';
 /** @typedef {{how: 'closed' | 'frozen', hasDice: boolean, needsPoint?: boolean}} Absence */
 
 const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? 2);
+const ROUNDS = 3;
 const MAX_DELAY_MS = 15_000;
 const POLL_MS = 400;
 /** The time for which a player waits for the effect of a tap. */

@@ -1,12 +1,12 @@
 // @ts-check
 /**
  * Replaces the page's node in tests of the screen. It answers from `window.answers` (see `scenes.js`),
- * and records the operations that the page sends.
+ * and records the operations that the page sends. The rules of a night are those of the real `node.wasm`.
  *
  * @module
  */
 
-import { Refused } from '../page/node/core.js';
+import { Core, Refused, load } from '../page/node/core.js';
 import { Scenes } from '../page/node/scene.js';
 
 export { Refused };
@@ -32,8 +32,27 @@ export class PageNode extends EventTarget {
   links = { unopenedMs: () => 0, sendHeartbeat() {} };
   company = new Scenes(/** @type {any} */ (this), async (request) => this.#answer(/** @type {any} */ (request)));
 
+  #core;
+
+  /** @param {Core} core */
+  constructor(core) {
+    super();
+    this.#core = core;
+  }
+
   static async open() {
-    return Object.assign(window, { node: new PageNode() }).node;
+    return Object.assign(window, { node: new PageNode(await Core.of(await load())) }).node;
+  }
+
+  /** @param {unknown} call */
+  rule(call) {
+    return this.#core.rule(call);
+  }
+
+  checkNights() {}
+
+  nightReport() {
+    return structuredClone(this.answers.report ?? null);
   }
 
   /** @param {import('./scenes.js').Answers} answers */

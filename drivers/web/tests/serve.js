@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
+import { pathOf } from './source.js';
 
 export const TYPES = /** @type {Record<string, string>} */ ({
   '.html': 'text/html; charset=utf-8',
@@ -18,8 +19,10 @@ export const TYPES = /** @type {Record<string, string>} */ ({
   '.json': 'application/json',
   '.wasm': 'application/wasm',
 });
+/** The files that are not in `page/`. @type {Record<string, string>} */
+const ELSEWHERE = { '/page/files.txt': 'files.txt', '/page/node.wasm': 'built/node.wasm' };
 const POLICY =
-  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'";
+  "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'";
 
 /** @param {number} [port] @returns {Promise<{origin: string, close: () => void}>} */
 export async function serve(port = 0) {
@@ -33,7 +36,7 @@ export async function serve(port = 0) {
     }
     try {
       if (name.includes('..')) throw new Error('outside');
-      const body = await readFile(new URL(name === '/page/files.txt' ? '../files.txt' : `..${name}`, import.meta.url));
+      const body = await readFile(pathOf(ELSEWHERE[name] ?? name.slice(1)));
       response.writeHead(200, {
         'content-type': TYPES[extname(name)] ?? 'application/octet-stream',
         'content-security-policy': POLICY,

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { firstFiles, pathOf, sizeRatio } from './source.js';
 
 /** The limit on the compressed files that the first bet needs. */
-const FIRST_BET_BYTES = 850_000;
+const FIRST_BET_BYTES = 900_000;
 
 test('the files of the first bet are small', async (t) => {
   const ratio = await sizeRatio(pathOf('built/inputs.txt'));

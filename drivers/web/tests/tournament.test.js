@@ -4,13 +4,11 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, afterEach, before, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
-import { Night, joinAs } from './network.js';
-import { PATIENCE, arrive, button, choose, closePages, go, press } from './people.js';
+import { Night } from './network.js';
+import { PATIENCE, button, choose, closePages, go, press } from './people.js';
 import { SIZES, audit, shoot } from './screens.js';
-
-/** @typedef {import('playwright-core').Page} Page */
+import { enterLobby, playUntil, stake } from './tournament.js';
 
 /** @type {import('playwright-core').Browser} */
 let browser;
@@ -18,32 +16,8 @@ before(async () => void (browser = await launch()));
 afterEach(() => closePages(browser));
 after(() => browser?.close());
 
-/** Joins, and waits for a seat in the lobby. @param {string} link @param {string} name */
-async function enter(link, name) {
-  const page = await arrive(browser, 'about:blank', SIZES.small);
-  await joinAs(page, link, name);
-  await page.locator('#go', { hasText: /You’re in|Everybody’s in/ }).waitFor();
-  return page;
-}
-
-/** @param {Page} page @param {string} way */
-const stake = (page, way) => press(page, `#way-${way}[aria-disabled="false"]`);
-
-/** Presses Ready and Roll, to save time, until a number of come-outs is decided. @param {Page[]} pages @param {number} played */
-async function playUntil(pages, played) {
-  const hurry = (/** @type {number} */ played) => {
-    if (document.querySelector(`#goal[data-played="${played}"], #closing`)) return null;
-    const go = /** @type {HTMLElement} */ (document.getElementById('go'));
-    if (go.textContent.includes('Automatic') && go.ariaDisabled === 'false') go.click();
-    return document.getElementById('play')?.dataset.round;
-  };
-  for (let [seen, since] = ['', Date.now()]; ; await sleep(150)) {
-    const rounds = await Promise.all(pages.map((page) => page.evaluate(hurry, played)));
-    if (rounds.every((round) => round === null)) return;
-    if (rounds.join() !== seen) [seen, since] = [rounds.join(), Date.now()];
-    assert.ok(Date.now() - since < PATIENCE, `the table is stuck in round ${seen}`);
-  }
-}
+/** @param {string} link @param {string} name */
+const enter = (link, name) => enterLobby(browser, link, name);
 
 test('a tournament goes on without a closed and a frozen phone, which return without a step', async (t) => {
   // No timer of the table ends a wait before the test gives up.
@@ -98,6 +72,12 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
     for (const page of pages) await page.locator(row).waitFor();
     assert.match(csv, new RegExp(`${player.peer},.*,${place},0,${score},${missed}\\s`));
   }
+  for (const page of pages) await page.locator('#closing .score-check', { hasText: 'Final scores checked' }).waitFor();
+  // The seats were freed without a bet, so the receipts prove everything.
+  assert.equal(await ben.locator('.score-alarm, #closing-claims').count(), 0);
+  const [proof] = await Promise.all([ben.waitForEvent('download'), press(ben, '#closing-proof')]);
+  assert.equal(proof.suggestedFilename(), 'Kitchen-night-1.night');
+  assert.equal((await readFile(await proof.path(), 'latin1')).slice(0, 17), 'bitcraps night 1\n');
   await shoot(ben, 'tournament-closing');
 });
 
@@ -116,7 +96,7 @@ test('the host’s page offers a tournament, and says when the link is full', as
     host.locator('#toast', { hasText: 'All places are taken.' }).waitFor(),
   ]);
   await press(host, '#lobby-tournament');
-  await guest.locator('#lobby-terms', { hasText: '10, then 25, then 50' }).waitFor();
+  await guest.locator('#lobby-terms', { hasText: /Bet the stake.*a roll-off breaks a tie/ }).waitFor();
   await choose(host, 'Host tools');
   await button(host, 'Make it an ordinary night').click();
   await guest.locator('#lobby-terms', { hasText: 'Win the most chips' }).waitFor();

@@ -173,3 +173,12 @@ test('in an ordinary night, a newcomer sees no closed spots, who is offline, and
     await page.locator('.seat[data-state="offline"]', { hasText: 'Bert' }).waitFor();
   });
 });
+
+test('no player can end a tournament’s rest', () => {
+  const resting = at(1, { hosting: { paused: true } });
+  return screens.open({ ...resting, terms: { ...resting.terms, hold: { kind: 'rest' } } }, { size }, async (page) => {
+    await page.locator('#waits', { hasText: 'Over half of the players are offline.' }).waitFor();
+    await page.locator('#go[aria-disabled="true"]', { hasText: 'Paused' }).waitFor();
+    assert.deepEqual((await measure(page)).faults, []);
+  });
+});

@@ -8,6 +8,7 @@
 
 import { arrival } from '../join/address.js';
 import { rememberLink } from '../join/group-link.js';
+import { usualComeOuts } from '../night/rules.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
 import { ofTab } from '../ui/stored.js';
 
@@ -32,7 +33,7 @@ import { ofTab } from '../ui/stored.js';
 
 /** @typedef {{room: number, absent: (Player & {last_night: number})[]}} Shortage `room` is the number of members that can still join. */
 
-/** @typedef {{rolls: number | null, rebuys: number | null, bots: number, max_bots: number, in_lobby?: boolean, tournament?: number | null}} Settings After the close, those of the next night. */
+/** @typedef {{rolls: number | null, rebuys: number | null, bots: number, max_bots: number, in_lobby?: boolean, tournament?: number | null, is_fair?: boolean}} Settings After the close, those of the next night. */
 
 /**
  * @typedef {object} HostState
@@ -45,16 +46,15 @@ import { ofTab } from '../ui/stored.js';
  * @property {Player[]} returns The players whose key a page is asking for.
  */
 
-/** The usual number of come-outs in a tournament's round. */
-const COME_OUTS = 8;
 const RETRIES = 10;
 const RECONNECT_MS = 2000;
 
 /** The tool that opens the next night, in its lobby. @param {boolean} isEqual Whether everybody gets equal chips. */
 export const rematch = (isEqual) => ({ type: 'rematch', lobby: true, equal_chips: isEqual });
 
-/** The tool that chooses between a tournament and an ordinary night. @param {boolean} isOn */
-export const setTournament = (isOn) => ({ type: 'set_tournament', come_outs: isOn ? COME_OUTS : null });
+/** The tool that chooses between a tournament with the fair terms and an ordinary night. @param {boolean} isOn */
+export const setTournament = (isOn) =>
+  isOn ? { type: 'set_fair_tournament', come_outs: usualComeOuts() } : { type: 'set_tournament', come_outs: null };
 
 /** Fires `change`. */
 class HostLink extends EventTarget {

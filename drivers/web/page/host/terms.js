@@ -22,7 +22,7 @@ export class TermsTools {
   /** @type {import('./host-link.js').Settings} */
   #settings = { rolls: null, rebuys: null, bots: 0, max_bots: 0 };
   #title = h('h3');
-  #about = h('p', { class: 'quiet' }, words.tournament);
+  #about = h('p', { class: 'quiet' });
   #bots = h('bdi', { id: 'bot-count' });
   #use;
   #form;
@@ -77,6 +77,8 @@ export class TermsTools {
     this.#form.hidden = Boolean(night.tournament);
     this.#switch.hidden = night.tournament === undefined || Boolean(game?.is_open && hasRolled);
     this.#about.hidden = this.#switch.hidden && !night.tournament;
+    // `host --tournament` has chosen the terms without limits.
+    tell(this.#about, night.tournament && !night.is_fair ? words.tournament : `${words.tournament} ${words.fair}`);
     tell(this.#switch, night.tournament ? words.toOrdinary : words.toTournament);
     tell(this.#title, game?.is_open ? words.title : words.next);
     tell(this.#bots, say(words.bots, { n: night.bots }));

@@ -39,6 +39,8 @@ async function rejoin(node) {
   ofGame.set('trail', null);
   ofGame.set('claims', null);
   ofGame.set('night', null);
+  // The host's signed records stay, because the restore may have lost them.
+  ofGame.set('witness', null);
   new Book(node.condition.network, node.key.peer).clear();
   // The player's joining may be undone too.
   const { ticket } = parseLink(ofGame.get('link') ?? '');

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { allowsRebuy } from '../night/rules.js';
 import { say, sentence } from '../text/format.js';
 import { joinText } from '../text/join.js';
 import { words as nightWords } from '../text/night.js';
@@ -61,7 +62,7 @@ export class Rebuy extends EventTarget {
     if (!rebuys || !this.#membership) return '';
     const bought = night.record?.night.tonight.players.find(({ key }) => key === node.key.peer)?.bought_in ?? 0;
     const brought = night.terms?.brought?.[node.key.peer] ?? 0;
-    if (brought + bought + this.#membership.buy_in <= rebuys.max_bought_in) return '';
+    if (allowsRebuy(rebuys, brought + bought, this.#membership.buy_in)) return '';
     return say(rebuys.limit ? nightWords.rebuys.usedUp : nightWords.rebuys.none, { n: rebuys.limit });
   }
 

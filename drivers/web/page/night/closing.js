@@ -18,8 +18,9 @@ import { icon } from '../ui/icons.js';
 import { loadStyles } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { MAX_LINES, TEXT, charted, diceChart, seriesChart } from './charts.js';
-import { saveCsv, savePicture } from './files.js';
+import { saveCsv, savePicture, saveProof } from './files.js';
 import { seasonOf, standingsOf } from './tables.js';
+import { listOf, verdictOf } from './verdict.js';
 
 /** @typedef {import('./summary.js').Summary} Summary */
 /** @typedef {import('./charts.js').Shape} Shape */
@@ -54,6 +55,7 @@ export class Closing {
   #message = h('p', { id: 'closing-message', role: 'status' });
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #messageTimer;
+  #proof = h('button', { id: 'closing-proof', type: 'button', onclick: () => this.#saveProof() }, words.check.save);
   #footer = h(
     'div',
     { id: 'closing-footer' },
@@ -63,6 +65,7 @@ export class Closing {
       { id: 'closing-csv', type: 'button', onclick: () => this.#summary && saveCsv(this.#summary) },
       words.saveCsv,
     ),
+    this.#proof,
   );
   #element = h(
     'main',
@@ -118,7 +121,10 @@ export class Closing {
     this.#element.style.setProperty('--season-rows', String(Math.min(season.length, MAX_LINES + 1) + 1));
     this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + (others ? 2 : 1)));
     this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
-    this.#redraw(this.#standings, [kind, rows, others, bank], () => standingsOf(summary));
+    this.#redraw(this.#standings, [kind, rows, others, bank, summary.check], () =>
+      checked(summary, standingsOf(summary)),
+    );
+    this.#proof.hidden = !summary.hasProof;
     this.#redraw(this.#season, [night, season], () => seasonOf(summary));
     this.#drawNext(summary);
     this.#redraw(
@@ -283,12 +289,30 @@ export class Closing {
     if (this.#summary && !(await savePicture(this.#summary))) this.#tell(words.noPicture);
   }
 
+  #saveProof() {
+    if (this.#summary) this.#tell(saveProof(this.#summary, this.#game.node) ? words.check.saved : words.check.unsaved);
+  }
+
   /** @param {string} message */
   #tell(message) {
     tell(this.#message, message);
     clearTimeout(this.#messageTimer);
     this.#messageTimer = setTimeout(() => tell(this.#message, ''), MESSAGE_MS);
   }
+}
+
+/** Puts an alarm before a tournament's standings, and any other verdict after them. @param {Summary} summary @param {Child[]} standings */
+function checked({ check }, standings) {
+  if (!check) return standings;
+  const claims =
+    check.claims.length > 0 &&
+    h(
+      'div',
+      { id: 'closing-claims', class: 'score-check quiet' },
+      h('p', {}, words.check.claims),
+      listOf(check.claims),
+    );
+  return check.alarms.length ? [verdictOf(check), ...standings, claims] : [...standings, verdictOf(check), claims];
 }
 
 /** @param {Summary} summary */

@@ -66,6 +66,15 @@ export function standingsCsv({ night, rows, others, bank, isScored }) {
 /** @param {Summary} summary */
 export const saveCsv = (summary) => save(fileName(summary, 'csv'), standingsCsv(summary), 'text/csv;charset=utf-8');
 
+/** Saves the file that `bitcraps verify` checks. Returns whether the node had it. @param {Summary} summary @param {import('../node/node.js').PageNode} node */
+export function saveProof({ name, night, startedMs, rows }, node) {
+  const bytes = node.nightProof(startedMs, rows);
+  // A file's name cannot have every character of a table's.
+  const stem = name.replace(/[^\p{L}\p{N}]+/gu, '-').replace(/^-|-$/g, '') || 'bitcraps';
+  if (bytes.length) save(`${stem}-night-${night}.night`, bytes, 'application/octet-stream');
+  return bytes.length > 0;
+}
+
 /** Returns whether the browser could make the picture. @param {Summary} summary */
 export async function savePicture(summary) {
   const { figures, rows } = summary;

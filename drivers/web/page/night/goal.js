@@ -12,7 +12,7 @@ import { words } from '../text/night.js';
 import { words as tournamentWords } from '../text/tournament.js';
 import { byId, h, mark, redraw } from '../ui/dom.js';
 import { ranking } from './ranking.js';
-import { comeOutOf, comeOutsLeft, roundOf, stakeOf } from './tournament.js';
+import { progressOf } from './rules.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 
@@ -37,10 +37,10 @@ export function showGoal(game, isTv) {
   const line = describe(race);
   const leader = () =>
     h('span', { id: 'leader' }, ...line.map((part, index) => part && h(index === 1 ? 'bdi' : 'span', {}, part)));
-  mark(element, { 'data-round': tournament && roundOf(tournament), 'data-played': tournament?.played });
+  mark(element, { 'data-round': tournament && progressOf(tournament).round, 'data-played': tournament?.played });
   if (tournament) {
-    const [progress, score] = [progressOf(tournament, isTv), race.own?.score ?? null];
-    mark(element, { 'data-left': null, 'data-final': comeOutsLeft(tournament) === 1 });
+    const [progress, score] = [titleOf(tournament, isTv), race.own?.score ?? null];
+    mark(element, { 'data-left': null, 'data-final': progressOf(tournament).left === 1 });
     return redraw(element, [progress, line, score], () => [
       h('strong', {}, h('em', {}, progress)),
       ' ',
@@ -62,13 +62,14 @@ export function showGoal(game, isTv) {
 }
 
 /** @param {import('../../types.js').Tournament} tournament @param {boolean} isTv */
-function progressOf(tournament, isTv) {
+function titleOf(tournament, isTv) {
   const { over, last, lastOnTv, round, onTv } = tournamentWords.header;
-  return say([over, isTv ? lastOnTv : last][comeOutsLeft(tournament)] ?? (isTv ? onTv : round), {
-    round: roundOf(tournament),
-    n: comeOutOf(tournament),
+  const progress = progressOf(tournament);
+  return say([over, isTv ? lastOnTv : last][progress.left] ?? (isTv ? onTv : round), {
+    round: progress.round,
+    n: progress.come_out,
     each: tournament.come_outs,
-    stake: chips(stakeOf(tournament)),
+    stake: chips(progress.stake),
   });
 }
 

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Breaks, which players ask for, and rests, which start when everybody is away. The host's program pauses the table for
- * both, and takes the players' requests from the chat.
+ * Breaks, which players ask for, and rests, which start when everybody is away or, in a tournament, when over half of
+ * the players are offline. The host's program pauses the table for both, and takes the players' requests from the chat.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { sleep } from '../node/server.js';
 import { clock, leadOf, say, sentence } from '../text/format.js';
 import { words } from '../text/night.js';
 import { byId, mark, put } from '../ui/dom.js';
-import { BACK, BREAK } from './notices.js';
+import { BACK, BREAK } from './rules.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 
@@ -25,8 +25,10 @@ let isSending = false;
 let announced = '';
 
 /** The table's status during a break or rest. @param {Game} game @returns {import('../table/status.js').Status | null} */
-export function holdStatusOf({ night: { hold }, node, seat, isBroke }, isTv = false) {
+export function holdStatusOf({ night: { hold, tournament }, node, seat, isBroke }, isTv = false) {
   if (!hold) return null;
+  // No player can end this rest.
+  if (tournament && hold.kind === 'rest') return { sentence: text.forOffline, button: 'held' };
   const asker = hold.kind === 'break' && hold.by ? node.company.person(hold.by) : null;
   const pattern = asker ? (asker.isYou && !isTv ? text.askedByYou : text.askedBy) : text.status[hold.kind];
   const until = hold.until_ms ? say(text.until, { time: clock(hold.until_ms) }) : '';

@@ -13,6 +13,7 @@ import { findTables } from '../social/lobby.js';
 import { isNamed, setHost } from '../social/names.js';
 import { words } from '../text/night.js';
 import { COLOURS } from '../ui/avatar.js';
+import { Audit } from './audit.js';
 import { Closing } from './closing.js';
 import { NightRecord } from './record.js';
 import { summaryOf } from './summary.js';
@@ -37,6 +38,7 @@ const BATCH = 8;
 export class Nights {
   #game;
   #closing;
+  #audit;
   /** @type {NightRecord | null} */
   #record;
   /** The previous night, while it is shown before the current one. @type {NightRecord | null} */
@@ -59,6 +61,10 @@ export class Nights {
     this.#closing = new Closing(game, () => this.#dismissMissed());
     this.#record = NightRecord.load(node.condition.network);
     game.night.restore(this.#record);
+    this.#audit = new Audit(node, (record) => {
+      this.#changed(record);
+      game.changed();
+    });
     game.addEventListener('change', () => this.#onChange());
     game.night.addEventListener('change', () => this.#record && this.#changed(this.#record));
     // The game reads no scene while it is offline.
@@ -176,6 +182,7 @@ export class Nights {
     [this.#record, record.name] = [record, name ?? record.name];
     if (before && record !== before) this.#leave(before, record);
     this.#game.night.follow(record);
+    this.#check();
     if (isNews) record.store();
     if (isNews) this.#game.changed();
     if (hasNewLink) this.#game.dispatchEvent(new Event('invitation'));
@@ -197,7 +204,13 @@ export class Nights {
 
   #dismissMissed() {
     this.#missed = null;
+    this.#check();
     this.#draw();
+  }
+
+  /** Checks the scores of the nights that can be on screen. Any night may turn out to be a tournament. */
+  #check() {
+    this.#audit.follow([this.#missed, this.#record].flatMap((record) => record ?? []));
   }
 
   /** Shows the record's table, or else its closing screen. */

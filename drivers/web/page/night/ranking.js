@@ -1,18 +1,20 @@
 // @ts-check
 /**
- * Decides who can win a night or a season.
+ * The rows of a night's or a season's standings, with the places that the core gives them.
  *
  * @module
  */
 
-import { hasPlace, scoreOf } from './tournament.js';
+import { placesOf } from './rules.js';
+
+/** @typedef {import('../../api.js').RankView} RankView */
+
+/** The length of a whole key. A notice has only the first digits. */
+const KEY_DIGITS = 64;
 
 /**
- * Lists the players by place, without a host who has neither bought in nor bet.
- *
- * Only players who have bet get a `place`, and in a night with a goal only if they did so by the last counted roll. The
- * host's account, which holds the bank's chips, never does. The others come last. `rank` orders all rows by their net
- * result, for the CSV file. In a tournament, the score decides both.
+ * Lists the players by place, without a host who has neither bought in nor bet. Those without a `place` come last.
+ * `rank` orders all rows, for the CSV file.
  *
  * @param {import('../../types.js').GameView} view
  * @param {'tonight' | 'overall'} period
@@ -22,35 +24,41 @@ import { hasPlace, scoreOf } from './tournament.js';
 export function ranking(view, period, record, staking = []) {
   const host = view.host.peer;
   const tonight = period === 'tonight' ? record : null;
+  const tournament = tonight?.tournament ?? null;
   // The chain does not show that a player who broke even has bet.
   const bettors = [...(record?.bettors[period] ?? []), ...staking];
-  const hasBet = (/** @type {import('../../api.js').RankView} */ row) =>
+  const hasBet = (/** @type {RankView} */ row) =>
     row.net !== 0 || row.on_table > 0 || bettors.includes(row.player.peer);
-  const tournament = tonight?.contest.tournament;
-  const isScored = Boolean(tournament && Object.keys(tournament.scores).length);
-  const rows = view[period].players
-    .filter((row) => row.player.peer !== host || row.bought_in > 0 || hasBet(row))
-    .map((row) => {
-      const key = row.player.peer;
-      const own = tournament && scoreOf(tournament, key);
-      const hasPlayed = key !== host && (isScored ? Boolean(own) : hasBet(row));
-      return {
-        ...row,
-        hasPlayed,
-        score: own?.score ?? null,
-        missed: own?.missed ?? null,
-        /** The figure that decides the place. */
-        result: own?.score ?? row.net,
-        isLate: hasPlayed && !(own ? hasPlace(tournament, own) : (tonight?.isContender(key) ?? true)),
-        received: tonight?.receivedBy(key) ?? 0,
-        brought: tonight?.contest.brought[key] ?? 0,
-      };
-    })
-    .sort((a, b) => Number(a.score === null) - Number(b.score === null) || (b.score ?? 0) - (a.score ?? 0));
-  const placed = rows.filter(({ hasPlayed, isLate }) => hasPlayed && !isLate);
-  return [...placed, ...rows.filter((row) => !placed.includes(row))].map((row) => {
-    const among = (/** @type {typeof rows} */ all) =>
-      all.findIndex(({ score, result }) => score === row.score && result === row.result) + 1;
-    return { ...row, rank: among(rows), place: placed.includes(row) ? among(placed) : null };
+  const listed = view[period].players.filter((row) => row.player.peer !== host || row.bought_in > 0 || hasBet(row));
+  // The host can drop a member from the chain's standings, which must not take away a score.
+  const unlisted = Object.keys(tournament?.scores ?? {}).filter(
+    (key) => key.length === KEY_DIGITS && !listed.some(({ player }) => player.peer === key),
+  );
+  const rows = [...listed, ...unlisted.map(emptyRow)];
+  const contestants = rows.map((row) => {
+    const key = row.player.peer;
+    return { key, net: row.net, hasBet: hasBet(row), isBank: key === host };
+  });
+  return placesOf(contestants, tournament, tonight?.contest.contenders ?? null).map((placed) => {
+    const row = /** @type {RankView} */ (rows[placed.index]);
+    const { rank, place, score, missed } = placed;
+    return {
+      ...row,
+      rank,
+      place,
+      score,
+      missed,
+      /** The figure that decides the place. */
+      result: score ?? row.net,
+      rollOff: placed.roll_off,
+      isLate: placed.is_late,
+      isBanned: placed.is_banned,
+      received: tonight?.receivedBy(row.player.peer) ?? 0,
+      brought: tonight?.contest.brought[row.player.peer] ?? 0,
+    };
   });
 }
+
+/** @param {string} peer */
+const emptyRow = (peer) =>
+  /** @type {RankView} */ ({ player: { peer }, bought_in: 0, net: 0, on_table: 0, chips: NaN });

@@ -7,10 +7,12 @@
 
 import { ofGame } from '../ui/stored.js';
 import { RollLog } from './log.js';
-import { newerOf } from './tournament.js';
+import { isReadable } from './rules.js';
 
 /** @typedef {import('../../types.js').Night} Night */
 /** @typedef {import('../../types.js').NightResults} NightResults */
+/** @typedef {import('../../types.js').Report} Report */
+/** @typedef {import('../../types.js').Tournament} Tournament */
 /** @typedef {{name: string, colour: number, balance: number | null}} Member `balance` is from after the table closed. */
 
 const VERSION = 1;
@@ -26,6 +28,12 @@ export class NightRecord {
   bettors = { tonight: [], overall: [] };
   /** @type {import('../../types.js').Contest} */
   contest = { contenders: null, received: {}, tournament: null, brought: {}, isFinal: false };
+  /** The result of the page's own check, once it has the host's signed record. @type {Report | null} */
+  report = null;
+  /** Whether the report is from an earlier visit. */
+  #isReportStored = false;
+  /** The node's latest report, as JSON. */
+  #reported = '';
   /** When the host announced that it was stopping, on the page's clock; 0 once it is back. */
   stoppedAt = 0;
   /** Whether the page has shown the final standings. */
@@ -57,6 +65,7 @@ export class NightRecord {
         stoppedAt,
         isSeen,
         leadMs,
+        report,
       } = JSON.parse(ofGame.get('night') ?? '');
       const rows = [...night.tonight.players, ...night.overall.players];
       if (
@@ -72,6 +81,8 @@ export class NightRecord {
       record.leadMs = Number(leadMs ?? 0);
       record.addBettors(bettors?.tonight ?? [], bettors?.overall ?? []);
       record.updateContest(contest ?? {});
+      if (report && isReadable(report.tournament) && [report.alarms, report.claims].every(Array.isArray))
+        [record.report, record.#isReportStored] = [{ ...report, has_proof: false }, true];
       if (log) record.log = RollLog.parse(night.started_ms, log);
       return record;
     } catch {
@@ -80,7 +91,7 @@ export class NightRecord {
   }
 
   store() {
-    const { network, host, night, name, log, bettors, contest, stoppedAt, isSeen, leadMs } = this;
+    const { network, host, night, name, log, bettors, contest, stoppedAt, isSeen, leadMs, report } = this;
     const brief = {
       version: VERSION,
       network,
@@ -93,6 +104,7 @@ export class NightRecord {
       stoppedAt,
       isSeen,
       leadMs,
+      report,
     };
     const whole = JSON.stringify({ ...brief, log });
     if (whole.length > MAX_LENGTH || !ofGame.set('night', whole)) ofGame.set('night', JSON.stringify(brief));
@@ -165,15 +177,34 @@ export class NightRecord {
     this.contest = {
       contenders: contenders && [...contenders],
       received: received ?? this.contest.received,
-      tournament: newerOf(this.contest.tournament, tournament),
+      tournament: newerOf(this.contest.tournament, tournament && isReadable(tournament) ? tournament : null),
       isFinal: isFinal ?? this.contest.isFinal,
       brought: { ...this.contest.brought, ...brought },
     };
   }
 
-  /** Whether a player can have a place tonight. @param {string} key */
-  isContender(key) {
-    return this.contest.contenders?.some((prefix) => key.startsWith(prefix)) ?? true;
+  /** Takes over the node's report. Returns whether it was news. @param {Report | null} news */
+  updateReport(news) {
+    // After a reload, the node needs a while to get as far as it was.
+    const stored = this.#isReportStored ? this.report : null;
+    if (stored && Object.keys(stored.tournament.scores).length && !(news && replaces(news, stored))) return false;
+    this.#isReportStored = false;
+    if (JSON.stringify(news) === this.#reported) return false;
+    this.#reported = JSON.stringify(news);
+    // JavaScript cannot hold every figure that a host can sign. The alarms must still be shown.
+    const tournament = news && (isReadable(news.tournament) ? news.tournament : this.tournament);
+    this.report = news && tournament && { ...news, tournament };
+    return true;
+  }
+
+  /** The terms and scores, if the night is a tournament: the page's own, or else the host's word. */
+  get tournament() {
+    return this.report?.tournament ?? this.contest.tournament;
+  }
+
+  /** Whether a tournament's scores are the last, even if it has ended early. */
+  get hasFinalScores() {
+    return this.report ? Boolean(this.report.tournament.has_ended) : this.contest.isFinal;
   }
 
   /** The chips that a player has received from others tonight. @param {string} key */
@@ -204,6 +235,26 @@ export class NightRecord {
       })
     );
   }
+}
+
+/** Whether a new report says more than one from an earlier visit. @param {Report} news @param {Report} stored */
+function replaces(news, stored) {
+  const [now, before] = [news.tournament, stored.tournament];
+  const isLater = now.next_roll !== before.next_roll || now.has_ended !== before.has_ended;
+  return news.is_computed || !stored.is_computed || isLater || news.alarms.length > stored.alarms.length;
+}
+
+/**
+ * Chooses between two of the host's accounts of one night. A notice can be seconds older than a response of the host's
+ * node, and another node may have lost the notices. The host's node is always right, even if a restore has undone rolls.
+ *
+ * @param {Tournament | null} known
+ * @param {Tournament | null} news
+ */
+export function newerOf(known, news) {
+  if (news?.next_roll || !known || !Object.keys(known.scores).length) return news;
+  if (!news || news.played < known.played) return known;
+  return news.played === known.played && known.next_roll ? known : news;
 }
 
 /** @param {NightResults} results @param {string} player */

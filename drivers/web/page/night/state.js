@@ -13,8 +13,7 @@ import { hasCode, sleep } from '../node/server.js';
 import { STALL_MS } from '../node/stall.js';
 import { leadOf } from '../text/format.js';
 import { words } from '../text/night.js';
-import { BREAK, BREAKS, STOPPED, isNotice, termsOf } from './notices.js';
-import { comeOutsLeft, rankedOf } from './tournament.js';
+import { BREAK, progressOf, readLine } from './rules.js';
 
 /** @typedef {import('../../types.js').NightTerms} NightTerms */
 /** @typedef {import('./record.js').NightRecord} NightRecord */
@@ -64,8 +63,9 @@ export class NightState extends EventTarget {
       if (type !== 'said') return;
       if (from === game.node.key.peer) this.#hasAsked ||= text.trim().toLowerCase() === BREAK;
       if (from !== this.record?.host) return;
-      if (isNotice(text)) this.#hear(text);
-      else if (text.startsWith(BREAKS)) this.#hearOfBreaks(text);
+      const line = readLine(text, true);
+      if (line.terms?.breaks_off !== undefined) this.#hearOfBreaks(line.terms.breaks_off);
+      else if (line.is_signal) this.#hear(line);
     });
   }
 
@@ -81,28 +81,34 @@ export class NightState extends EventTarget {
 
   /** `null` until they are known, and with an older host. */
   get terms() {
-    return this.record && (this.#terms ?? this.#announcedFor(this.record));
+    const { record } = this;
+    const terms = record && (this.#terms ?? this.#announcedFor(record));
+    return terms && record.report ? { ...terms, tournament: record.tournament } : terms;
   }
 
   /** The terms and scores, if the night is a tournament. */
   get tournament() {
-    return this.record?.contest.tournament ?? null;
+    return this.record?.tournament ?? null;
   }
 
   /** Whether the night is a tournament whose scores include the table's latest roll. */
   get isScored() {
     const { tournament } = this;
     if (!tournament) return false;
-    if (!comeOutsLeft(tournament)) return true;
+    if (!progressOf(tournament).left) return true;
     return tournament.next_roll === null ? !this.#scoring : tournament.next_roll >= (this.#game.seat?.round ?? 0);
   }
 
   /** The tournament's players by place, with their names. */
   get ranked() {
-    const { record, tournament } = this;
-    if (!record || !tournament) return [];
-    const keys = [...record.night.overall.players, ...(this.#game.scene?.players ?? [])].map(({ key }) => key);
-    return rankedOf(tournament, keys).map((row) => ({ ...row, ...this.#game.node.company.person(row.key) }));
+    const { tournament } = this;
+    return tournament ? progressOf(tournament).standings.map((row) => ({ ...row, ...this.personOf(row.key) })) : [];
+  }
+
+  /** The player with a key or, as in a notice, its first digits. @param {string} digits */
+  personOf(digits) {
+    const players = [...(this.record?.night.overall.players ?? []), ...(this.#game.scene?.players ?? [])];
+    return this.#game.node.company.person(players.find(({ key }) => key.startsWith(digits))?.key ?? digits);
   }
 
   /** Whether another player has lost their connection to the host. @param {string} key */
@@ -135,7 +141,7 @@ export class NightState extends EventTarget {
   get breaksOff() {
     const { record } = this;
     if (!record || this.#terms) return Boolean(this.terms?.breaks_off);
-    return this.#hostLines(record).findLast(({ text }) => text.startsWith(BREAKS))?.text === `${BREAKS}off`;
+    return Boolean(this.#noticesOf(record).findLast((terms) => 'breaks_off' in terms)?.breaks_off);
   }
 
   /** Whether play has ceased because the host has stopped. With other validators, it may go on. */
@@ -170,7 +176,7 @@ export class NightState extends EventTarget {
         if (record.stoppedAt && askedAt > record.stoppedAt + STOPPING_MS) this.#clearStop();
         if (terms?.started_ms !== record.night.started_ms) continue;
         this.#adopt(record, terms);
-        const isBehind = terms.tournament?.next_roll && this.tournament && !this.isScored;
+        const isBehind = terms.tournament?.next_roll && !record.report && this.tournament && !this.isScored;
         if (record.night.is_open ? !isBehind : terms.closed) return;
       } catch (error) {
         if (!hasCode(error, 'busy', 'unreachable', 'timed_out') || !this.#game.node.condition.online) return;
@@ -214,30 +220,30 @@ export class NightState extends EventTarget {
   /** Reads the table's chat, because a notice can arrive before the record is proved. @param {NightRecord} record */
   #announcedFor(record) {
     if (this.#announced?.record !== record) {
-      const parts = this.#hostLines(record).flatMap(({ text }) => termsOf(text) ?? []);
+      const parts = this.#noticesOf(record).filter((terms) => !('breaks_off' in terms));
       this.#announced = { record, terms: parts.length ? Object.assign({}, ...parts) : null };
     }
     return this.#announced.terms;
   }
 
-  /** The host's chat lines of this night, which the page has dated by its own clock. @param {NightRecord} record */
-  #hostLines({ host, night }) {
+  /** The terms in the host's chat lines of this night, which the page has dated by its own clock. @param {NightRecord} record */
+  #noticesOf({ host, night }) {
     const { node } = this.#game;
     const lead = leadOf(node.condition);
     // The lead has shrunk by a ninth of the block time since then, and is too small by the latest block's age.
     const shrunk = Math.max(node.condition.time_ms - night.started_ms, 0) / 9;
     const since = night.started_ms - (lead && lead + shrunk + STALL_MS);
-    return node.chat(night.table).filter((line) => line.from === host && line.at_ms >= since);
+    const lines = node.chat(night.table).filter((line) => line.from === host && line.at_ms >= since);
+    return lines.flatMap(({ text }) => readLine(text, true).terms ?? []);
   }
 
-  /** @param {string} notice */
-  #hear(notice) {
-    if (notice === STOPPED && this.record) {
+  /** @param {ReturnType<typeof readLine>} notice */
+  #hear({ is_stop: isStop, terms }) {
+    if (isStop && this.record) {
       this.record.stoppedAt = Date.now();
       this.#changed();
     } else {
       const record = this.record;
-      const terms = termsOf(notice);
       if (record && terms) {
         this.#announced = { record, terms: { ...this.#announcedFor(record), ...terms } };
         if ((terms.tournament?.played ?? 0) > (this.tournament?.played ?? 0)) {
@@ -252,9 +258,8 @@ export class NightState extends EventTarget {
     }
   }
 
-  /** @param {string} message */
-  #hearOfBreaks(message) {
-    const isOff = message === `${BREAKS}off`;
+  /** @param {boolean} isOff */
+  #hearOfBreaks(isOff) {
     if (this.#terms) this.#terms.breaks_off = isOff;
     if (isOff && this.#hasAsked) this.#game.tell(words.hold.off, true);
     this.#hasAsked = false;

@@ -10,7 +10,8 @@ import { words } from '../text/night.js';
 import { counted } from '../text/social.js';
 import { figuresOf } from './figures.js';
 import { ranking } from './ranking.js';
-import { comeOutsLeft } from './tournament.js';
+import { progressOf } from './rules.js';
+import { checkOf } from './verdict.js';
 
 /**
  * @typedef {object} Row
@@ -20,6 +21,8 @@ import { comeOutsLeft } from './tournament.js';
  * @property {number} rank
  * @property {number | null} place See `ranking`.
  * @property {boolean} isLate Whether their first bet came after the last counted roll, or they skipped most of a tournament.
+ * @property {boolean} isBanned
+ * @property {number[]} rollOff The totals that they threw to break a tie.
  * @property {number | null} score
  * @property {number | null} missed
  * @property {number} brought
@@ -43,13 +46,28 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
   /** @param {'tonight' | 'overall'} period @returns {Row[]} */
   const rowsOf = (period) =>
     ranking(record.standings, period, record).map(
-      ({ player: { peer: key }, rank, place, isLate, score, missed, brought, received, net, bought_in: boughtIn }) => ({
+      ({
+        player: { peer: key },
+        rank,
+        place,
+        isLate,
+        isBanned,
+        rollOff,
+        score,
+        missed,
+        brought,
+        received,
+        net,
+        bought_in: boughtIn,
+      }) => ({
         key,
         name: nameOf(key),
         colour: members.get(key)?.colour ?? 0,
         rank,
         place,
         isLate,
+        isBanned,
+        rollOff,
         score,
         missed,
         brought,
@@ -87,8 +105,11 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
     name: record.name || name,
     subject: say(words.subject, { n: night.night, date }),
     kind,
-    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record.contest) : verdictOf(rows)),
+    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record) : verdictOf(rows)),
     isScored,
+    check: checkOf(record, nameOf),
+    hasProof: Boolean(record.report?.has_proof),
+    startedMs: night.started_ms,
     rows,
     // The first night's table is the season's too.
     season: night.night > 1 ? rowsOf('overall').filter(({ place }) => place !== null) : [],
@@ -113,18 +134,19 @@ function interimOf(rows) {
   return { winners: /** @type {Row[]} */ ([]), title: stopped.title, detail };
 }
 
-/** Names a tournament's winners, if the page has its last scores. @param {Row[]} rows @param {import('../../types.js').Contest} contest */
-function championsOf(rows, { tournament, isFinal }) {
+/** Names a tournament's winners, if the page has its last scores. @param {Row[]} rows @param {import('./record.js').NightRecord} record */
+function championsOf(rows, { tournament, hasFinalScores }) {
   const { verdict } = words;
-  if (tournament && comeOutsLeft(tournament) && !isFinal)
+  if (tournament && progressOf(tournament).left && !hasFinalScores)
     return { winners: [], title: verdict.over, detail: verdict.stale };
   const winners = rows.filter(({ place }) => place === 1);
   if (!winners.length) return { winners, title: verdict.noWinner, detail: '' };
   const [best, second] = [winners[0]?.score ?? 0, rows.find(({ place }) => place === 2)];
+  const detail = winners[0]?.rollOff.length ? verdict.rollOff : second ? verdict.margin : verdict.score;
   return {
     winners,
     title: say(winners.length > 1 ? verdict.tie : verdict.champion, { who: listNames(winners, 'conjunction', 3) }),
-    detail: say(second ? verdict.margin : verdict.score, { n: chips(best), gap: chips(best - (second?.score ?? 0)) }),
+    detail: say(detail, { n: chips(best), gap: chips(best - (second?.score ?? 0)) }),
   };
 }
 

@@ -13,8 +13,9 @@ import { words } from '../text/night.js';
 const text = words.terms;
 
 /** Returns the three sentences of `Tournament::rules`. @param {import('../../types.js').Tournament} tournament */
-export function tournamentRules({ chips: n, stakes }) {
-  return text.tournament.map((rule) => say(rule, { n: chips(n), stakes: stakes.map(chips).join(text.then) }));
+export function tournamentRules({ chips: n, stakes, is_fair: isFair }) {
+  const rules = isFair ? [...text.tournament.slice(0, -1), text.fair] : text.tournament;
+  return rules.map((rule) => say(rule, { n: chips(n), stakes: stakes.map(chips).join(text.then) }));
 }
 
 /** Returns a short sentence for each term; none while they are unknown. @param {Terms | null} terms */

@@ -74,6 +74,11 @@ export class Core {
     return answer;
   }
 
+  /** Applies one of the rules in `src/rules.rs`. @param {unknown} call */
+  rule(call) {
+    return this.call('rule', [], encode(JSON.stringify(call)));
+  }
+
   /** Calls one of the stateless functions in `src/tool.rs`. @param {{tool: string} & Record<string, unknown>} call */
   tool(call) {
     return this.call('tool', [], encode(JSON.stringify(call)));

@@ -165,6 +165,7 @@ export class PageNode extends EventTarget {
     setup.kept_for = server.network;
     for (const name of OF_NETWORK) setup[name] = profile.read(name) ?? undefined;
     this.#core.call('start', [performance.now()], encode(JSON.stringify(setup)));
+    this.#core.run('restore_nights', [], encode(`${profile.read('records') ?? ''} ${profile.read('witness') ?? ''}`));
     profile.write('server', JSON.stringify(server));
     if (setup.genesis) profile.markLatest();
     this.#readInvitation();
@@ -437,6 +438,28 @@ export class PageNode extends EventTarget {
     return this.#core.tool(call);
   }
 
+  /** Applies one of the rules in `src/rules.rs`. @param {unknown} call */
+  rule(call) {
+    return this.#core.rule(call);
+  }
+
+  /** Chooses the nights whose scores are checked. @param {({host: string} & import('../../types.js').Night)[]} nights The latest last. */
+  checkNights(nights) {
+    const list = nights.map(({ host, started_ms: started, table, is_open: isOpen }) => [host, started, table, isOpen]);
+    this.#run('check_nights', [], encode(JSON.stringify(list)));
+  }
+
+  /** The checked scores of the night with this start. @param {number} startedMs @returns {import('../../types.js').Report | null} */
+  nightReport(startedMs) {
+    return this.#halted ? null : this.#core.call('night_report', [startedMs]);
+  }
+
+  /** The file that proves that night's result; empty while it is incomplete. @param {number} startedMs @param {{key: string, name: string}[]} players */
+  nightProof(startedMs, players) {
+    this.#core.run('night_proof', [startedMs], encode(players.map(({ key, name }) => `${key} ${name}`).join('\n')));
+    return this.#core.output();
+  }
+
   /** @param {number} id A table. @returns {Promise<import('../../types.js').Membership | null>} */
   async membership(id) {
     return this.#ask({ ask: 'membership', id });
@@ -587,6 +610,8 @@ export class PageNode extends EventTarget {
       this.#routes.addDirectory(value);
       return this.#links.review();
     }
+    // If the store is full, an outdated memory of the player's bets could accuse an honest host.
+    if (name === 'witness') this.#profile.remove(name);
     if (name === 'keys') this.#newKeys = value;
     else this.#profile.write(name, String(value));
     if (name !== 'genesis') return;

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isSignal } from '../night/notices.js';
+import { readLine } from '../night/rules.js';
 import { causeOf } from '../node/server.js';
 import { clock } from '../text/format.js';
 import { trouble, words } from '../text/social.js';
@@ -145,7 +145,9 @@ export class Chat extends EventTarget {
       [this.#room, this.#lines] = [room, Array.isArray(stored) ? stored.filter(isLine) : []];
     }
     const known = new Set(this.#lines.map(idOf));
-    const added = node.chat(table).filter((line) => !known.has(idOf(line)) && !isSignal(line, owner));
+    const isSignal = (/** @type {{from: string, text: string}} */ { from, text }) =>
+      readLine(text, from === owner).is_signal;
+    const added = node.chat(table).filter((line) => !known.has(idOf(line)) && !isSignal(line));
     this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(
       -MAX_LINES,
     );

@@ -8,6 +8,7 @@
 
 import { ranking } from '../night/ranking.js';
 import { describeTerms } from '../night/terms.js';
+import { checkOf, verdictOf } from '../night/verdict.js';
 import { chips, say, signed } from '../text/format.js';
 import { noteOf, trouble, words } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
@@ -138,7 +139,7 @@ export class Standings {
     tell(this.#terms, this.#period === 'tonight' ? describeTerms(night.terms).join(' ') : '');
     this.#terms.hidden = !this.#terms.textContent;
     const record = view && night.recordOf(view.table);
-    const shown = [view === null, view, people, record?.bettors, record?.contest, night.terms?.offline];
+    const shown = [view === null, view, people, record?.bettors, record?.contest, record?.report, night.terms?.offline];
     redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
     if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
   }
@@ -148,7 +149,8 @@ export class Standings {
     const { night } = this.#game;
     const record = night.recordOf(view.table);
     const players = ranking(view, period, record);
-    const tournament = period === 'tonight' ? record?.contest.tournament : null;
+    const tournament = period === 'tonight' ? record?.tournament : null;
+    const check = tournament && checkOf(record, (key) => this.#game.node.company.person(key).name);
     const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
     const hasScores = players.some(({ score }) => score !== null);
@@ -208,6 +210,8 @@ export class Standings {
       ...(tournament ? [text.missed, text.score] : [text.chips, text.net]),
     ];
     return [
+      // The shared screen has its alarm over the table.
+      check?.state === 'alarm' && !isBoard && verdictOf(check),
       h(
         'table',
         {},
@@ -233,6 +237,7 @@ export class Standings {
       ),
       listed.length < players.length &&
         h('p', { class: 'quiet' }, say(text.more, { n: players.length - listed.length })),
+      check && check.state !== 'alarm' && verdictOf(check),
     ];
   }
 }

@@ -12,6 +12,7 @@ import { MoreBets } from '../felt/more.js';
 import { hostLink } from '../host/host-link.js';
 import { endHold, showHold } from '../night/hold.js';
 import { showGoal } from '../night/goal.js';
+import { showCheck } from '../night/verdict.js';
 import { NightLobby, startNight } from '../night/start.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
@@ -338,6 +339,7 @@ export class Screen {
     this.#showPurse();
     showGoal(game, isTv);
     showHold(game);
+    showCheck(game, isTv);
     this.lobby.show(isTv);
     this.ways.show(!isTv && this.#mode === 'bet');
     mark(byId('play'), {
@@ -366,6 +368,7 @@ export class Screen {
       ? [entry.score, tournamentWords.header.score]
       : [this.game.balance, words.header.chips];
     const inPlay = seat?.on_table ?? 0;
+    mark(byId('purse'), { 'data-limit': entry?.limit });
     redraw(byId('purse'), [balance, unit, inPlay], () =>
       balance === null
         ? []

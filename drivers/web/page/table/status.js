@@ -6,8 +6,8 @@
  */
 
 import { holdStatusOf } from '../night/hold.js';
+import { positionOf, progressOf } from '../night/rules.js';
 import { lobbyStatusOf } from '../night/start.js';
-import { comeOutsLeft, stakeOf } from '../night/tournament.js';
 import { chips, listNames, say } from '../text/format.js';
 import { words as nightWords } from '../text/night.js';
 import { words } from '../text/table.js';
@@ -87,15 +87,19 @@ export function publicStatusOf(game) {
   const shooter = scene.players.find((player) => player.shooter);
   const late = game.betting.seconds ? scene.players.filter(({ awaited }) => awaited) : [];
   const { tournament, isScored } = game.night;
-  if (tournament && !comeOutsLeft(tournament)) return tournamentWords.status.over;
+  if (tournament && !progressOf(tournament).left) return tournamentWords.status.over;
   if (hosting?.closing) return status.closing;
   if (game.night.isInLobby) return nightWords.lobby.waiting;
   if (hosting?.paused) return holdStatusOf(game, true)?.sentence ?? status.paused;
   if (game.isRolling) return status.rolling;
   if (!shooter) return words.tv.noShooter;
-  const stake = tournament && isScored && !scene.seat.point ? stakeOf(tournament) : 0;
-  const owing = scene.players.filter((it) => (it.awaited || it.shooter) && Math.abs(lineOf(it.bets)) < stake);
-  if (owing.length) return say(tournamentWords.status.stakes, { n: chips(stake), who: names(game, owing) });
+  if (tournament && isScored) {
+    const owing = scene.players
+      .filter((player) => player.awaited || player.shooter)
+      .filter(({ key, bets }) => positionOf(tournament, { key, point: scene.seat.point, line: lineOf(bets) }).due);
+    const values = { n: chips(progressOf(tournament).stake), who: names(game, owing) };
+    if (owing.length) return say(tournamentWords.status.stakes, values);
+  }
   const sentence = late.length
     ? say(status.waitingFor, { who: names(game, late) })
     : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: names(game, [shooter]) });

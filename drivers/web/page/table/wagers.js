@@ -83,7 +83,7 @@ export class Wagers extends EventTarget {
 
   /** The balance, within a tournament's score, less the chips that are on their way. */
   get #spendable() {
-    const room = (entryOf(this.game)?.score ?? Infinity) - (this.game.seat?.on_table ?? 0);
+    const room = entryOf(this.game)?.room ?? Infinity;
     const bets = new Set(this.#sent.map(({ bet }) => bet));
     return Math.max(
       0,

@@ -89,6 +89,7 @@ export const menuText = {
       next: 'Next night',
       tournament:
         'A tournament has equal chips, three rounds with a rising stake, and a winner after about 20 minutes.',
+      fair: 'Bets are limited, you approve latecomers, and a roll-off breaks a tie.',
       toTournament: 'Make it a tournament',
       toOrdinary: 'Make it an ordinary night',
       rolls: 'Goal, in rolls',

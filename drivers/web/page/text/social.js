@@ -16,12 +16,13 @@ export function trouble(error) {
   return code === 'busy' ? 'No answer from the table. Try again in a moment.' : sentence(error);
 }
 
-/** Returns the line under a name in the standings. @param {{isLate: boolean, received: number, score?: number | null}} row @param {string} [first] */
-export function noteOf({ isLate, received, score = null }, first = '') {
+/** Returns the line under a name in the standings. @param {{isLate: boolean, received: number, score?: number | null, isBanned?: boolean, rollOff?: number[]}} row @param {string} [first] */
+export function noteOf({ isLate, received, score = null, isBanned = false, rollOff = [] }, first = '') {
   const { standings } = words;
   const parts = [
     first,
-    isLate && (score === null ? standings.late : standings.noPlace),
+    isLate && (isBanned ? standings.banned : score === null ? standings.late : standings.noPlace),
+    rollOff.length && say(standings.rollOff, { totals: rollOff.join(', then ') }),
     received && say(standings.received, { n: chips(received) }),
   ];
   return parts.filter(Boolean).join(', ');
@@ -62,6 +63,8 @@ export const words = {
     boughtIn: 'Bought in for {n}',
     putIn: 'Put in {n}',
     score: 'Score',
+    banned: 'banned: no place',
+    rollOff: 'roll-off: {totals}',
     missed: 'Missed',
     offline: 'offline',
     late: 'late',

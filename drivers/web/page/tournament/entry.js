@@ -5,7 +5,7 @@
  * @module
  */
 
-import { comeOutsLeft, hasPlace, limitOf, scoreOf, scoreOrEntry, stakeOf } from '../night/tournament.js';
+import { chaseOf, positionOf, progressOf } from '../night/rules.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/tournament.js';
 import { needOf } from './need.js';
@@ -22,34 +22,30 @@ export const lineOf = (bets) =>
 /** Returns `null` in an ordinary night, and for anybody who is not a member. @param {Game} game */
 export function entryOf({ night: { record, tournament, isScored }, seat, isGuest }) {
   if (!record || !tournament || !seat || seat.player === record.host) return null;
-  const { player, point } = seat;
-  const isMember = !isGuest && record.night.overall.players.some(({ key }) => key === player);
-  if (!isMember && !scoreOf(tournament, player)) return null;
-  const [own, stake, left] = [scoreOrEntry(tournament, player, point), stakeOf(tournament), comeOutsLeft(tournament)];
+  const own = positionOf(tournament, seatOf(seat));
+  const isMember = !isGuest && record.night.overall.players.some(({ key }) => key === seat.player);
+  if (!isMember && !own.has_entered) return null;
+  const { round, stake, left } = progressOf(tournament);
   return {
     ...own,
     tournament,
+    round,
     stake,
     left,
-    limit: limitOf(tournament, player, point),
-    hasPlace: hasPlace(tournament, own),
     /** The part of the stake that is missing. It is 0 while the scores, and so the stake, may be stale. */
-    due: isScored && left && !point ? Math.max(0, stake - Math.abs(lineOf(seat.bets))) : 0,
+    due: isScored ? own.due : 0,
   };
 }
 
+/** @param {import('../../types.js').PlayerView} seat */
+const seatOf = ({ player, point, bets, on_table: onTable }) => ({ key: player, point, line: lineOf(bets), onTable });
+
 /** What the player needs, if this is the last come-out and they have a rival. @param {Game} game @param {Entry} entry */
-export function lastNeedOf({ night, seat, rules }, entry) {
-  const rival = entry.left === 1 && entry.hasPlace && night.ranked.find(({ place, isYou }) => place && !isYou);
-  if (!rival || !seat) return null;
-  const allowed = seat.choices.find(({ bet }) => bet === 'pass')?.maximum ?? 0;
-  return needOf(
-    entry.score,
-    rival,
-    entry.stake,
-    Math.min(entry.limit - seat.on_table, seat.balance, allowed),
-    rules.crapless,
-  );
+export function lastNeedOf({ night, seat, rules }, { tournament }) {
+  if (!seat) return null;
+  const allowed = Math.min(seat.balance, seat.choices.find(({ bet }) => bet === 'pass')?.maximum ?? 0);
+  const need = chaseOf(tournament, seatOf(seat), allowed, !rules.crapless);
+  return need && needOf(need, night.personOf(need.rival).name);
 }
 
 /** The line under the dice. @param {Game} game @param {Entry} entry @param {string} waiting Whom the table waits for. */
@@ -61,8 +57,7 @@ export function adviceOf(game, entry, waiting) {
   if (due && bets.some(({ bet }) => bet === 'pass' || bet === 'dont_pass')) return say(status.short, values);
   if (due > balance) return say(onTable ? status.tiedUp : score <= stake ? status.awaitsChips : status.tooFew, values);
   if (due) return say(score < stake ? status.broke : status.due, values);
-  const freed = entry.tournament.freed?.find((it) => it.player === game.seat?.player && !it.is_over);
-  const line = lineOf(bets) || (freed?.line ?? 0);
+  const line = lineOf(bets) || entry.freed_line;
   if (!point) return lastNeedOf(game, entry)?.fact ?? `${line > 0 ? status.pass : status.dont} ${waiting}`;
   const hope = line > 0 ? status.passPoint : line < 0 ? status.dontPoint : left > 1 ? status.next : '';
   return `${say(hope, values)} ${line === lineOf(bets) ? waiting : status.stillCounts}`.trim();

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { isBetweenRounds, roundOf } from '../night/tournament.js';
+import { isBetweenRounds } from '../night/rules.js';
 import { chips, say } from '../text/format.js';
 import { words as tableWords } from '../text/table.js';
 import { words } from '../text/tournament.js';
@@ -130,7 +130,7 @@ export class Ways {
   /** Returns whether this come-out has a card. @param {Entry} entry */
   #drawCard(entry) {
     const { game } = this.#wagers;
-    const { tournament, stake, left, skipped } = entry;
+    const { tournament, round, stake, left, skipped } = entry;
     const isFirst = skipped >= tournament.played;
     if (!isFirst && left > 1 && !isBetweenRounds(tournament)) return false;
     const rows = game.night.ranked.filter(({ isYou }, index) => isYou || index < LEADERS);
@@ -143,8 +143,8 @@ export class Ways {
         say(words.ways[way][1] ?? '', { n: chips(need?.bet ?? 0) }),
       );
     redraw(this.#card, [entry, rows, need], () => [
-      h('h3', { id: 'stake-title' }, say(title, { round: roundOf(tournament), stake: chips(stake) })),
-      !entry.hasPlace && h('p', {}, words.noPlace),
+      h('h3', { id: 'stake-title' }, say(title, { round, stake: chips(stake) })),
+      !entry.has_place && h('p', {}, words.noPlace),
       need && h('p', { id: 'stake-need' }, h('b', {}, need.fact), ' ', need.advice),
       need?.bet && h('div', { id: 'chase' }, ...this.#ways.filter((way) => way !== 'bold').map(chase)),
       ...(isFirst ? introductionOf(entry, this.#ways, game.rules) : [standingsOf(rows)]),
@@ -154,7 +154,7 @@ export class Ways {
 }
 
 /** @param {Entry} entry @param {Way[]} ways @param {{crapless?: boolean}} rules */
-function introductionOf({ skipped, score, stake, hasPlace }, ways, { crapless = false }) {
+function introductionOf({ skipped, score, stake, has_place: hasPlace, tournament }, ways, { crapless = false }) {
   const items = ways.flatMap((way) => {
     const [name, , how = ''] = words.ways[way];
     return [
@@ -163,7 +163,7 @@ function introductionOf({ skipped, score, stake, hasPlace }, ways, { crapless = 
     ];
   });
   return [
-    skipped > 0 && hasPlace && h('p', {}, say(text.late, { n: chips(score) })),
+    skipped > 0 && hasPlace && h('p', {}, say(tournament.is_fair ? text.late : text.lateAndLast, { n: chips(score) })),
     h('p', {}, text.comeOut),
     h('dl', {}, ...items),
   ];

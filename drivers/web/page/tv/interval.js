@@ -5,7 +5,7 @@
  * @module
  */
 
-import { ROUNDS, isBetweenRounds, roundOf, stakeOf } from '../night/tournament.js';
+import { isBetweenRounds, progressOf } from '../night/rules.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/tv.js';
 import { avatar } from '../ui/avatar.js';
@@ -20,7 +20,7 @@ export function showInterval(element, { night, table, isRolling }, isOn) {
   const { tournament } = night;
   const isShown = isOn && tournament && night.isScored && !isRolling && isBetweenRounds(tournament, table?.point);
   if (!isShown) return redraw(element, null, () => []);
-  const [round, all] = [roundOf(tournament), night.ranked];
+  const [{ round, stake }, all] = [progressOf(tournament), night.ranked];
   const listed = all.length > MAX_LINES ? all.slice(0, MAX_LINES - 1) : all;
   redraw(element, [round, all], () => [
     h('h2', {}, say(text.title, { n: round - 1 })),
@@ -39,6 +39,6 @@ export function showInterval(element, { night, table, isRolling }, isOn) {
       ),
       listed !== all && h('li', { class: 'quiet' }, say(text.more, { n: all.length - listed.length })),
     ),
-    h('p', {}, say(round === ROUNDS ? text.last : text.next, { round, n: chips(stakeOf(tournament)) })),
+    h('p', {}, say(round === tournament.stakes.length ? text.last : text.next, { round, n: chips(stake) })),
   ]);
 }

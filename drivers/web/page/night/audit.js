@@ -1,0 +1,67 @@
+// @ts-check
+/**
+ * Has the page's node check a tournament's scores, and puts its reports into the nights' records. The node does the
+ * check (`src/scores.rs`); this file fetches the rolls that it wants.
+ *
+ * @module
+ */
+
+import { sleep } from '../node/server.js';
+
+/** @typedef {import('./record.js').NightRecord} NightRecord */
+
+/** The delay before a roll is requested again. */
+const RETRY_MS = 2000;
+
+export class Audit {
+  #node;
+  #changed;
+  /** @type {NightRecord[]} */
+  #records = [];
+  /** The nights that the node knows of. */
+  #chosen = '';
+  /** The records for which a roll is being fetched. @type {Set<NightRecord>} */
+  #fetching = new Set();
+
+  /** @param {import('../node/node.js').PageNode} node @param {(record: NightRecord) => void} changed */
+  constructor(node, changed) {
+    this.#node = node;
+    this.#changed = changed;
+    node.addEventListener('change', () => this.#read());
+  }
+
+  /** Checks these nights from now on. @param {NightRecord[]} records The latest last. */
+  follow(records) {
+    this.#records = records;
+    this.#read();
+  }
+
+  #read() {
+    const node = this.#node;
+    if (node.condition.halted) return;
+    const nights = this.#records.map(({ host, night }) => ({ host, ...night }));
+    // A restored key starts the node anew.
+    const chosen = JSON.stringify([node.condition.peer, nights.map((night) => [night.started_ms, night.is_open])]);
+    if (chosen !== this.#chosen) {
+      this.#chosen = chosen;
+      node.checkNights(nights);
+    }
+    for (const record of this.#records) {
+      const report = node.nightReport(record.night.started_ms);
+      if (record.updateReport(report)) this.#changed(record);
+      if (report?.wanted_roll) void this.#fetch(record, report.wanted_roll);
+    }
+  }
+
+  /** @param {NightRecord} record @param {number} round */
+  async #fetch(record, round) {
+    if (this.#fetching.has(record)) return;
+    this.#fetching.add(record);
+    const { table, started_ms: started } = record.night;
+    // The node takes note of the receipt, or of its absence.
+    await this.#node.company.roll(table, round).catch(() => {});
+    if (this.#node.nightReport(started)?.wanted_roll === round) await sleep(RETRY_MS);
+    this.#fetching.delete(record);
+    this.#read();
+  }
+}

@@ -1,0 +1,117 @@
+// @ts-check
+/**
+ * Asks the core for a night's stakes, limits, scores and places, and for the meaning of the host's notices
+ * (`src/rules.rs`). The page has no copy of these rules.
+ *
+ * @module
+ */
+
+/** @typedef {import('../../types.js').Tournament} Tournament */
+/** @typedef {{key: string, point?: number | null, line?: number, onTable?: number}} Seat `line` is Pass less Don't pass. */
+
+/** The chat lines with which players start and end a break. */
+export const [BREAK, BACK] = ['/break', '/back'];
+
+/** @type {(call: unknown) => any} */
+let ask;
+/** A screen asks the same many times per frame. Tournaments are never changed in place. @type {WeakMap<Tournament, Map<string, any>>} */
+const answers = new WeakMap();
+
+/** Must be called before anything else here. @param {{rule: (call: unknown) => any}} core */
+export function useRulesOf(core) {
+  ask = (call) => core.rule(call);
+}
+
+/** @param {string} name @param {Tournament} tournament @param {unknown[]} others */
+function askAbout(name, tournament, ...others) {
+  const [known, question] = [answers.get(tournament) ?? new Map(), JSON.stringify([name, others])];
+  answers.set(tournament, known);
+  if (!known.has(question)) known.set(question, ask({ [name]: others.length ? [tournament, ...others] : tournament }));
+  return known.get(question);
+}
+
+/** @param {Seat} seat */
+const listOf = ({ key, point, line = 0, onTable = 0 }) => [key, Boolean(point), line, onTable];
+
+/** The usual number of come-outs in a tournament's round. @returns {number} */
+export const usualComeOuts = () => ask('come_outs');
+
+/**
+ * Reads a chat line. `is_signal` is whether it is meant for programs.
+ *
+ * @param {string} text
+ * @param {boolean} isFromHost
+ * @returns {{is_signal: boolean, is_stop: boolean, terms: Partial<import('../../types.js').NightTerms> | null}}
+ */
+export const readLine = (text, isFromHost) => ask({ line: [text, isFromHost] });
+
+/**
+ * Whether a player who has had `boughtIn` chips tonight may get `amount` more. A notice has no amounts, so only the host's
+ * program can then refuse.
+ *
+ * @param {NonNullable<import('../../types.js').NightTerms['rebuys']>} limit @param {number} boughtIn @param {number} amount
+ * @returns {boolean}
+ */
+export const allowsRebuy = (limit, boughtIn, amount) =>
+  !Number.isSafeInteger(limit.max_bought_in) || ask({ allows_rebuy: [limit, boughtIn, amount] });
+
+/**
+ * The current round and come-out, both from 1, and the players who have entered, by place. `left` counts the come-outs
+ * that are not decided.
+ *
+ * @param {Tournament} tournament
+ * @returns {{round: number, come_out: number, left: number, stake: number,
+ *   standings: {key: string, score: number, place: number | null}[]}}
+ */
+export const progressOf = (tournament) => askAbout('progress', tournament);
+
+/** Whether the core accepts a tournament. A stored or reported one may be damaged. @param {Tournament} tournament */
+export function isReadable(tournament) {
+  try {
+    return Boolean(progressOf(tournament));
+  } catch {
+    return false;
+  }
+}
+
+/** Whether a round has ended, and the next has had no roll. @param {Tournament} tournament @param {number | null} [point] */
+export function isBetweenRounds(tournament, point) {
+  const { round, come_out: comeOut, left } = progressOf(tournament);
+  return !point && round > 1 && comeOut === 1 && left > 0;
+}
+
+/**
+ * A player's figures or, before they have entered, those with which they would. `limit` is for all bets that count in
+ * full, `room` what is left for others than the stake, and `freed_line` a returned line bet that still counts.
+ *
+ * @param {Tournament} tournament
+ * @param {Seat} seat
+ * @returns {{score: number, skipped: number, limit: number, room: number, has_place: boolean, has_entered: boolean,
+ *   due: number, freed_line: number}}
+ */
+export const positionOf = (tournament, seat) => askAbout('position', tournament, listOf(seat));
+
+/**
+ * What a player needs against the best rival; `null` before the last come-out.
+ *
+ * @param {Tournament} tournament
+ * @param {Seat} seat
+ * @param {number} allowed The largest line bet that the table and the balance allow.
+ * @param {boolean} hasDontPass
+ * @returns {{rival: string, lead: number, to_overtake: number,
+ *   chase: {type: 'safe' | 'cover' | 'outbid' | 'oppose' | 'long_shot', bet?: number}} | null}
+ */
+export const chaseOf = (tournament, seat, allowed, hasDontPass) =>
+  askAbout('chase', tournament, listOf(seat), allowed, hasDontPass);
+
+/**
+ * Lists players by place, each with its `index` in `rows`. Those without a place come last.
+ *
+ * @param {{key: string, net: number, hasBet: boolean, isBank: boolean}[]} rows Highest net winnings first.
+ * @param {Tournament | null} tournament
+ * @param {string[] | null} contenders
+ * @returns {{index: number, rank: number, place: number | null, score: number | null, missed: number | null,
+ *   roll_off: number[], is_late: boolean, is_banned: boolean}[]}
+ */
+export const placesOf = (rows, tournament, contenders) =>
+  ask({ places: [rows.map(({ key, net, hasBet, isBank }) => [key, net, hasBet, isBank]), tournament, contenders] });

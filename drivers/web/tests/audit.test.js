@@ -1,0 +1,164 @@
+// @ts-check
+/** The page's own check of a tournament, against a real host that is honest, or whose file is edited. It passes with any dice. */
+
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, afterEach, before, test } from 'node:test';
+import { launch } from './browser.js';
+import { Night, joinAs } from './network.js';
+import { arrive, closePages, isUp, press, roll } from './people.js';
+import { SIZES, audit, shoot } from './screens.js';
+import { enterLobby, playUntil, stake } from './tournament.js';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+/** @type {import('playwright-core').Browser} */
+let browser;
+before(async () => void (browser = await launch()));
+afterEach(() => closePages(browser));
+after(() => browser?.close());
+
+/** Starts a tournament. The first player has the dice. @param {import('node:test').TestContext} t @param {number} comeOuts @param {string[]} names */
+async function begin(t, comeOuts, ...names) {
+  // No timer of the table ends a wait before the test gives up.
+  const night = await Night.start([`--tournament=${comeOuts}`], { window_ms: 600_000 });
+  t.after(() => night.close());
+  const pages = [];
+  for (const name of names) pages.push(await enterLobby(browser, night.link, name));
+  night.type('start');
+  return { night, pages: /** @type {[Page, Page]} */ (pages) };
+}
+
+/** Stops the host, changes its file `nights`, and starts it again. @param {Night} night @param {RegExp} pattern @param {string} replacement */
+async function edit(night, pattern, replacement) {
+  await night.stop();
+  const file = join(night.folder, 'host', 'nights');
+  const text = await readFile(file, 'utf8');
+  assert.match(text, pattern);
+  await writeFile(file, text.replace(pattern, replacement));
+  await night.run(true);
+}
+
+/** Waits until a page has checked a number of rolls without an alarm. @param {Page} page */
+async function hasChecked(page) {
+  const rolls = Number(await page.locator('#play').getAttribute('data-round')) - 1;
+  await page.locator(`#standings[data-check="checked"][title*="from ${rolls} roll"]`).waitFor();
+}
+
+/** @param {Page} page @param {string} hasText */
+const alarm = (page, hasText) => page.locator('#score-alarm', { hasText }).waitFor();
+
+test('a page checks the scores, and catches a host that edits one', async (t) => {
+  const { night, pages } = await begin(t, 8, 'Ben');
+  const [ben] = pages;
+  await stake(ben, 'cautious');
+  await playUntil([ben], 1);
+  await hasChecked(ben);
+  const score = await ben.locator('#purse b').innerText();
+  await edit(night, /"score":\d+/, '"score":900');
+  await ben.reload();
+  await alarm(ben, `The host gives Ben a score of 900, but the rolls give a score of ${score}.`);
+  assert.equal(await ben.locator('#purse b').innerText(), score);
+  await shoot(ben, 'alarm');
+  await press(ben, '#score-alarm-hide');
+  await ben.locator('#score-alarm').waitFor({ state: 'detached' });
+  await press(ben, '#standings[data-check="alarm"]');
+  await ben.locator('#standings-sheet .score-alarm', { hasText: 'a score of 900' }).waitFor();
+  await shoot(ben, 'alarm-standings');
+});
+
+test('a page that was closed meanwhile catches a host that changes the stakes, and a TV learns of it', async (t) => {
+  const { night, pages } = await begin(t, 8, 'Ben');
+  const [ben] = pages;
+  await stake(ben, 'cautious');
+  await playUntil([ben], 1);
+  await hasChecked(ben);
+  const address = ben.url();
+  await ben.goto('about:blank');
+  await edit(night, /"stakes":\[10,25,50\]/g, '"stakes":[10,25,200]');
+  await ben.goto(address);
+  const sentence = 'The host has signed two records that differ in the terms.';
+  await alarm(ben, sentence);
+  await audit(ben);
+  const tv = await arrive(browser, `${night.link}&tv`, { width: 1280, height: 720 });
+  await alarm(tv, sentence);
+  await shoot(tv, 'alarm');
+});
+
+test('a freed seat’s bet rests on the host’s word, and its player objects if that changes', async (t) => {
+  const { night, pages } = await begin(t, 8, 'Ben', 'Maya');
+  const [ben, maya] = pages;
+  await stake(maya, 'cautious');
+  await isUp(maya, 'pass', 10);
+  const address = maya.url();
+  await maya.goto('about:blank');
+  await ben.locator('.seat[data-state="offline"]', { hasText: 'Maya' }).waitFor();
+  await stake(ben, 'contrary');
+  await playUntil([ben], 1);
+  await maya.goto(address);
+  await maya.locator('#goal[data-played="1"]').waitFor();
+  await Promise.all(pages.map(hasChecked));
+
+  await edit(night, /"line":10/, '"line":-300');
+  await Promise.all(pages.map((page) => page.reload()));
+  await alarm(ben, 'two records that differ in the freed seat of Maya at roll 1.');
+  await press(maya, '#standings[data-check="alarm"]');
+  const objection = "you had 300 on Don't pass when your seat was freed before roll 1, but this device had 10 on Pass.";
+  await maya.locator('#standings-sheet .score-alarm', { hasText: objection }).waitFor();
+
+  await night.command('table', 'close', '1');
+  await ben.locator('#closing[data-kind="final"] .score-alarm').waitFor();
+  await ben.locator('#closing-claims', { hasText: "Maya was offline at roll 1, with 300 on Don't pass" }).waitFor();
+  await shoot(ben, 'alarm-closing');
+});
+
+test('a page checks a night that has ended in its absence, after the next has begun', async (t) => {
+  const { night, pages } = await begin(t, 1, 'Ben', 'Maya');
+  const [ben, maya] = pages;
+  await Promise.all([stake(ben, 'cautious'), stake(maya, 'contrary')]);
+  await playUntil(pages, 1);
+  await hasChecked(maya);
+  const address = maya.url();
+  await maya.goto('about:blank');
+  for (const played of [2, 3]) {
+    await stake(ben, 'cautious');
+    await playUntil([ben], played);
+  }
+  const verdict = (/** @type {Page} */ page) => page.locator('#closing .score-check', { hasText: 'Final scores' });
+  const expected = await verdict(ben).innerText();
+  night.type('again');
+  await ben.locator('#night-lobby').waitFor();
+  await maya.goto(address);
+  await maya.locator('#closing[data-kind="missed"]').waitFor();
+  assert.equal(await verdict(maya).innerText(), expected);
+  await maya.locator('#closing-proof').waitFor();
+  await shoot(maya, 'checked-missed');
+});
+
+test('a latecomer who arrives during the fourth come-out’s point has a limit of 460', async (t) => {
+  // Every third come-out sets no point, and then another night is needed.
+  for (let attempt = 1; attempt <= 20; attempt += 1) {
+    const { night, pages } = await begin(t, 8, 'Ben');
+    const [ben] = pages;
+    for (const played of [1, 2, 3]) {
+      await stake(ben, 'cautious');
+      await playUntil([ben], played);
+    }
+    await stake(ben, 'cautious');
+    await ben.locator('#go', { hasText: 'Automatic' }).waitFor();
+    await roll(ben);
+    await night.command('game', 'pause');
+    const { point } = await night.command('table', 'show', '1');
+    const { played } = (await night.command('game', 'show')).plan.tournament;
+    if (point && played === 3) {
+      const maya = await arrive(browser, 'about:blank', SIZES.small);
+      await joinAs(maya, night.link, 'Maya');
+      await maya.locator('#standings[data-check="checked"]').waitFor();
+      return maya.locator('#purse[data-limit="460"]', { hasText: '460 score' }).waitFor();
+    }
+    await ben.context().close();
+    await night.stop();
+  }
+  assert.fail('no night had that point');
+});
