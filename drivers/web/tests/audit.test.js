@@ -5,9 +5,10 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { arrive, closePages, isUp, press, roll } from './people.js';
+import { PATIENCE, arrive, closePages, press } from './people.js';
 import { SIZES, audit, shoot } from './screens.js';
 import { enterLobby, playUntil, stake } from './tournament.js';
 
@@ -30,8 +31,14 @@ async function begin(t, comeOuts, ...names) {
   return { night, pages: /** @type {[Page, Page]} */ (pages) };
 }
 
-/** Stops the host, changes its file `nights`, and starts it again. @param {Night} night @param {RegExp} pattern @param {string} replacement */
+/** The number of come-outs that the host has scored. @param {Night} night @returns {Promise<number>} */
+const playedAt = async (night) => (await night.command('game', 'show')).plan.tournament.played;
+
+/** Stops the host after the first come-out, changes its file `nights`, and starts it again. @param {Night} night @param {RegExp} pattern @param {string} replacement */
 async function edit(night, pattern, replacement) {
+  // A page can score a roll before the host does.
+  for (const until = Date.now() + PATIENCE; (await playedAt(night)) < 1; await sleep(100))
+    assert.ok(Date.now() < until, 'the host has not scored the come-out');
   await night.stop();
   const file = join(night.folder, 'host', 'nights');
   const text = await readFile(file, 'utf8');
@@ -40,10 +47,26 @@ async function edit(night, pattern, replacement) {
   await night.run(true);
 }
 
-/** Waits until a page has checked a number of rolls without an alarm. @param {Page} page */
-async function hasChecked(page) {
-  const rolls = Number(await page.locator('#play').getAttribute('data-round')) - 1;
-  await page.locator(`#standings[data-check="checked"][title*="from ${rolls} roll"]`).waitFor();
+/** Waits until a page has checked all the rolls that it shows, without an alarm. @param {Page} page */
+const hasChecked = (page) =>
+  page.waitForFunction(() => {
+    const rolls = Number(document.getElementById('play')?.dataset.round) - 1;
+    return rolls > 0 && document.querySelector(`#standings[data-check="checked"][title*="from ${rolls} roll"]`);
+  });
+
+/** Bets the stake, and throws the come-out. @param {Page} page The shooter's. */
+async function comeOut(page) {
+  await page.locator('#way-cautious[aria-disabled="false"]').waitFor();
+  const round = await page.locator('#play').getAttribute('data-round');
+  await stake(page, 'cautious');
+  const hurry = (/** @type {string | null} */ round) => {
+    if (document.getElementById('play')?.dataset.round !== round) return true;
+    /** @type {HTMLElement | null} */ (
+      document.querySelector('#go[data-action="roll"][aria-disabled="false"]')
+    )?.click();
+    return false;
+  };
+  await page.waitForFunction(hurry, round, { polling: 150 });
 }
 
 /** @param {Page} page @param {string} hasText */
@@ -90,7 +113,8 @@ test('a freed seat’s bet rests on the host’s word, and its player objects if
   const { night, pages } = await begin(t, 8, 'Ben', 'Maya');
   const [ben, maya] = pages;
   await stake(maya, 'cautious');
-  await isUp(maya, 'pass', 10);
+  // Her page sends Ready once it knows that the bet is final.
+  await ben.locator('.seat[data-state="ready"]', { hasText: 'Maya' }).waitFor();
   const address = maya.url();
   await maya.goto('about:blank');
   await ben.locator('.seat[data-state="offline"]', { hasText: 'Maya' }).waitFor();
@@ -145,13 +169,10 @@ test('a latecomer who arrives during the fourth come-out’s point has a limit o
       await stake(ben, 'cautious');
       await playUntil([ben], played);
     }
-    await stake(ben, 'cautious');
-    await ben.locator('#go', { hasText: 'Automatic' }).waitFor();
-    await roll(ben);
+    await comeOut(ben);
     await night.command('game', 'pause');
     const { point } = await night.command('table', 'show', '1');
-    const { played } = (await night.command('game', 'show')).plan.tournament;
-    if (point && played === 3) {
+    if (point && (await playedAt(night)) === 3) {
       const maya = await arrive(browser, 'about:blank', SIZES.small);
       await joinAs(maya, night.link, 'Maya');
       await maya.locator('#standings[data-check="checked"]').waitFor();
