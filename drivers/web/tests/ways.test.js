@@ -99,6 +99,24 @@ test('one key bets the stake, the bold odds follow once, and bets stay within th
     assert.deepEqual(await bets(), []);
   }));
 
+test('the bold odds stay within the table’s limit', () =>
+  screens.open(at(9), { size }, async (page) => {
+    await page.evaluate('node.isSlow = true');
+    await press(page, '#way-bold[aria-disabled="false"]');
+    const point = at(9, { isPoint: true, bets: { pass: 25 } });
+    point.seat.choices.unshift({
+      bet: 'odds:pass',
+      unit: 2,
+      minimum: 2,
+      minimum_price: 2,
+      maximum: 12,
+      pays: '3 to 2',
+    });
+    await show(page, point);
+    await page.locator('#toast', { hasText: 'Bold: 12 on Pass odds.' }).waitFor();
+    assert.ok((await sent(page)).includes('bet odds:pass 12'));
+  }));
+
 test('no stale stake is offered, and a broke player bets it without a question', () =>
   screens.open(at(7, { isPoint: true }), { size }, async (page) => {
     const says = (/** @type {string} */ hasText) => page.locator('#waits', { hasText }).waitFor();

@@ -119,7 +119,8 @@ export class Closing {
       'data-rolls': state === 'complete' && summary.progress.done,
     });
     this.#element.style.setProperty('--season-rows', String(Math.min(season.length, MAX_LINES + 1) + 1));
-    this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + (others ? 2 : 1)));
+    const extraRows = (others ? 2 : 1) + (summary.check ? 1 : 0);
+    this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + extraRows));
     this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
     this.#redraw(this.#standings, [kind, rows, others, bank, summary.check], () =>
       checked(summary, standingsOf(summary)),

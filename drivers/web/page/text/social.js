@@ -22,7 +22,7 @@ export function noteOf({ isLate, received, score = null, isBanned = false, rollO
   const parts = [
     first,
     isLate && (isBanned ? standings.banned : score === null ? standings.late : standings.noPlace),
-    rollOff.length && say(standings.rollOff, { totals: rollOff.join(', then ') }),
+    rollOff.length && say(standings.rollOff, { totals: rollOff.join(', ') }),
     received && say(standings.received, { n: chips(received) }),
   ];
   return parts.filter(Boolean).join(', ');
