@@ -326,7 +326,7 @@ impl Director {
         &self.season_bettors
     }
 
-    /// Returns the seated players who are on a page.
+    /// Returns the seated players who are on a page and, in a tournament, the members who were.
     pub const fn pages(&self) -> &BTreeSet<String> {
         &self.pages
     }
@@ -384,7 +384,11 @@ impl Director {
         let is_page = |(key, seat): &(&String, &Seat)| {
             seat.is_page == Some(true) || self.pages.contains(*key)
         };
-        self.pages = table.seats.iter().filter(is_page).map(|(key, _)| key.clone()).collect();
+        let seated = Vec::from_iter(table.seats.iter().filter(is_page).map(|(key, _)| key.clone()));
+        // A player whose seat was freed must still count as offline after a restart.
+        let is_tournament = self.tournament().is_some();
+        self.pages.retain(|key| is_tournament && scene.members.contains_key(key));
+        self.pages.extend(seated);
         let tonight = &mut self.tonight;
         tonight.next_break.players.retain(|_, from_ms| scene.now_ms < *from_ms);
         // The clock may have been set back.

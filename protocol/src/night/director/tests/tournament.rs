@@ -53,6 +53,15 @@ fn crash_between_removal_and_readmission_bars_nobody() {
 }
 
 #[test]
+fn restart_still_expects_a_page_whose_seat_was_freed() {
+    let mut night = Night::tournament();
+    night.lose_links(&["anna"]);
+    assert!(!night.table().seats.contains_key("anna"));
+    night.restart();
+    assert_eq!(*night.director.pages(), PLAYERS.map(String::from).into());
+}
+
+#[test]
 fn table_rests_while_only_bots_are_connected() {
     let mut night = Night::tournament();
     night.seat("bot");
