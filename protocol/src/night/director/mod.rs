@@ -415,6 +415,8 @@ impl Director {
     }
 
     fn begin_night(&mut self, scene: &Scene) {
+        self.pages
+            .retain(|key| scene.table.as_ref().is_some_and(|own| own.seats.contains_key(key)));
         let results = NightResults { started_ms: scene.started_ms, ..NightResults::default() };
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
         let contest = Contest::begin(scene, self.carryover.take());

@@ -27,13 +27,17 @@ pub struct Presence {
     deadlines: BTreeMap<String, Option<Time>>,
     /// The seated players in the latest scene, and whether each was ready.
     seats: BTreeMap<String, bool>,
+    /// The members who have had a seat tonight. The chain shows that only once a bet is decided.
+    have_sat: BTreeSet<String>,
+    /// The start of the night in the latest scene.
+    started_ms: Option<u64>,
 }
 
 impl Presence {
     /// Expects the `pages` that were seated before this start.
     pub fn new(pages: &BTreeSet<String>, now: Time) -> Self {
         let deadlines = pages.iter().map(|key| (key.clone(), Some(now + RESTART_GRACE))).collect();
-        Self { deadlines, seats: BTreeMap::new() }
+        Self { deadlines, seats: BTreeMap::new(), have_sat: pages.clone(), started_ms: None }
     }
 
     /// Returns tonight's players who are offline.
@@ -41,6 +45,11 @@ impl Presence {
         let seats = scene.table.iter().flat_map(|table| &table.seats);
         let seats = seats.filter(|(_, seat)| !seat.is_leaving);
         let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (key.clone(), seat.is_ready)).collect();
+        if self.started_ms.replace(scene.started_ms).is_some_and(|last| last != scene.started_ms) {
+            self.have_sat.clear();
+        }
+        self.have_sat.retain(|key| scene.members.contains_key(key));
+        self.have_sat.extend(seats.keys().cloned());
         let is_due = |deadline: &Option<Time>| deadline.is_some_and(|at| now >= at);
         // Whoever sits down or gets ready has a way to the table.
         self.deadlines.retain(|key, at| !is_due(at) || seats.get(key) <= self.seats.get(key));
@@ -49,7 +58,7 @@ impl Presence {
         }
         self.deadlines.retain(|key, _| {
             let takes_part = scene.members.get(key).is_some_and(|member| member.takes_part);
-            (takes_part || seats.contains_key(key)) && !scene.bots.contains(key)
+            (takes_part || self.have_sat.contains(key)) && !scene.bots.contains(key)
         });
         self.seats = seats;
         for (key, deadline) in &mut self.deadlines {
@@ -64,7 +73,7 @@ impl Presence {
 mod tests {
     use alloc::borrow::ToOwned as _;
 
-    use super::super::{Seat, Table};
+    use super::super::{Member, Seat, Table};
     use super::*;
 
     fn scene(anna: Seat) -> Scene {
@@ -98,6 +107,20 @@ mod tests {
         assert_eq!(offline_at(&[], |second| link(second % 4 == 0, Some(0))), None);
         assert_eq!(offline_at(&[], |_| link(true, None)), None);
         assert_eq!(offline_at(&[], |_| link(false, None)), None);
+    }
+
+    #[test]
+    fn member_whose_seat_is_freed_before_any_bet_stays_offline_for_the_night() {
+        let members = BTreeMap::from([("anna".to_owned(), Member::default())]);
+        let seated = Scene { members: members.clone(), ..scene(Seat::default()) };
+        let freed = Scene { members, ..Scene::default() };
+        let next_night = Scene { started_ms: 1, ..freed.clone() };
+        let mut presence = Presence::new(&["anna".to_owned()].into(), Time::ZERO);
+        let now = Time::ZERO + RESTART_GRACE;
+        presence.update(&seated, &Linked::new(), Time::ZERO);
+        let counts = [seated, freed, next_night]
+            .map(|scene| presence.update(&scene, &Linked::new(), now).len());
+        assert_eq!(counts, [1, 1, 0]);
     }
 
     #[test]
