@@ -322,7 +322,9 @@ impl Director {
             let earlier = self.tonight.recording.as_ref().map_or(0, |own| own.ruled_until);
             ruled_until = ruled_until.max(earlier).max(own.next_roll.unwrap_or_default());
             // A closed table no longer shows the bans that are later than the record.
-            if !record.is_final() {
+            // Neither did it to a host who signed the same end without its file.
+            let has_same_end = own.has_ended && own.rolls_hash() == record.rolls_hash;
+            if !record.is_final() || has_same_end {
                 tournament.banned.extend(own.banned.iter().cloned());
             }
         }

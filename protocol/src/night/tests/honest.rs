@@ -410,3 +410,21 @@ fn released_night_keeps_its_places_and_a_running_one_goes_on() {
         assert_eq!(world.signed, []);
     }
 }
+
+#[test]
+fn ban_in_a_restored_file_outlasts_an_end_that_was_signed_without_it() {
+    let mut world = World::with_freed_seat();
+    world.is_linked = false;
+    world.chain.banned.insert(ANNA);
+    world.tick();
+    world.close();
+    let complete = world.backup();
+    world.restore("{}");
+    world.is_linked = true;
+    world.tick();
+    world.tick();
+    assert_eq!(world.report().tournament.banned, [].into());
+    world.restore(&complete.nights);
+    world.assert_final();
+    assert_eq!(world.report().tournament.banned, [key(ANNA)].into());
+}
