@@ -194,6 +194,8 @@ impl Repair<'_> {
                 });
                 self.sign(signature, is_own, Domain::Transaction, Some(Epoch(0)), &bytes.content())
             }
+            // Only a night's host signs its record, and the target `night` plays a hostile one.
+            ("SignedRecord", [record, _]) if record.type_name == "Record" => None,
             ("SignedRecord", [bytes, signature]) => {
                 let epoch = part(bytes, &["", "epoch"]).and_then(|it| it.decode());
                 let author = part(bytes, &["", "author"]);

@@ -85,6 +85,7 @@ pub(super) const KINDS: &[(&str, &[Role])] = &[
     ("Relayed", CARRIERS),
     // Only a newcomer reads it, before it runs a node.
     ("Genesis", &[]),
+    ("Night", PLAYERS),
 ];
 
 /// Returns the position of a kind in [`KINDS`].

@@ -14,6 +14,7 @@ mod inject;
 mod input;
 mod kinds;
 mod net;
+mod nights;
 mod play;
 mod samples;
 mod settle;

@@ -22,6 +22,7 @@ use bytes::Bytes;
 use super::host::Process;
 use super::kinds::Role::{self, Full, Light, Relay, Validator};
 use super::net::Net;
+use super::nights::night_records;
 use super::play::Play::*;
 use super::play::{ABSENT_TABLE, HOST};
 use super::stage::{Moment, Situation, Stage};
@@ -46,7 +47,7 @@ const fn private(situation: Situation) -> Situation {
     Situation { is_private: true, ..situation }
 }
 
-pub(super) const SITUATIONS: [Situation; 21] = [
+pub(super) const SITUATIONS: [Situation; 22] = [
     open("the usual game with a hostile guest", &[Validator, Light, Light], 2, hostile_guest),
     open("the usual game with a hostile full node", &[Validator, Full, Light], 1, hostile_server),
     private(open("a private game", &[Validator, Full, Light, Full], 1, latecomers)),
@@ -77,11 +78,12 @@ pub(super) const SITUATIONS: [Situation; 21] = [
     private(open("key sync through a hostile relay", &[Validator, Relay, Full], 1, key_sync)),
     private(open("a game with approvals", &[Validator, Light, Light, Light], 2, approvals)),
     open("a crowded bucket of the state", &[Validator, Full, Light], 1, crowded_bucket),
+    open("a tournament's record", &[Validator, Full, Light, Full], 1, night_records),
 ];
 
 const BUY_IN: Chips = Chips(600);
 
-fn start_night(stage: &mut Stage) {
+pub(super) fn start_night(stage: &mut Stage) {
     stage.play(HOST, &[OpenTable]);
     stage.execute(HOST, GameOperation::StartNight { table: TABLE, buy_in: BUY_IN });
     invite(stage, false);
