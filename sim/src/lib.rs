@@ -20,6 +20,7 @@ pub mod extension;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 pub mod isolated;
+pub mod nights;
 pub mod oracle;
 mod report;
 pub mod run;

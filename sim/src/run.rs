@@ -31,6 +31,9 @@ const COMPONENT_TEST_EVENTS: u64 = 10_000;
 /// Runs with at least this many events also end with conformance tests.
 const CONFORMANCE_TEST_EVENTS: u64 = 30_000;
 
+/// One in this many drawn runs ends with a game of [tournaments](crate::nights).
+const SEEDS_PER_GAME: u64 = 4;
+
 /// The recordings to make of a run, besides its report.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch<'a> {
@@ -374,7 +377,7 @@ impl Panic {
     }
 }
 
-fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
+pub(crate) fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
     Violation {
         at: now.as_micros(),
         check: Check::Panic,
@@ -416,6 +419,14 @@ fn test_isolated(world: &mut World) -> Result<(), Violation> {
     }
     if world.events >= CONFORMANCE_TEST_EVENTS {
         isolated::test_conformance(seed).map_err(failure)?;
+    }
+    let config = &world.run_config;
+    let is_drawn = || seed.is_multiple_of(SEEDS_PER_GAME) && *config == RunConfig::drawn(seed);
+    if crate::canary::breaks_nights(&config.flaws) || is_drawn() {
+        if let Some(violation) = crate::nights::play(seed, &config.flaws).violation {
+            return Err(failure(format!("`nights --seeds {seed}..{seed}` fails: {violation}")));
+        }
+        world.count("tournaments played");
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ impl Flaws {
         Self { flaws: self.flaws | flaw.bit(), ..self }
     }
 
-    pub(super) const fn has_later(self, flaw: LaterFlaw) -> bool {
+    pub(crate) const fn has_later(self, flaw: LaterFlaw) -> bool {
         self.flaws & flaw.bit() != 0
     }
 

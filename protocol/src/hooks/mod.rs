@@ -198,6 +198,8 @@ pub enum LaterFlaw {
     FirstRulesUnguarded,
     /// A light node believes a peer's acceptance of a transaction that the validators have refused.
     AcceptanceBelieved,
+    /// In a tournament's scores, opposite line bets add up to the stake instead of cancelling.
+    OppositeLinesAdd,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

@@ -8,6 +8,7 @@ mod flags;
 mod help;
 mod junit;
 mod merge;
+mod nights;
 mod print;
 mod progress;
 mod record;
@@ -129,6 +130,8 @@ enum Command {
         #[command(flatten)]
         junit: Junit,
     },
+    /// Play whole tournaments, with crashes, restores, absent guests and a lying host
+    Nights(nights::Nights),
     /// List the strategies of hostile validators
     Strategies,
     /// Combine the reports of shards and swarms, and check that none is missing
@@ -194,6 +197,7 @@ impl Cli {
                 files::check(None, &[keep.as_deref(), junit.path()])?;
                 attack::twins(nodes, rounds, max, seed, rules, keep, &junit)
             }
+            Command::Nights(command) => command.run(),
             Command::Strategies => attack::strategies(),
             Command::Merge(command) => command.run(),
         }

@@ -63,6 +63,8 @@ struct Setting {
     script: Option<Script>,
     /// Whether the flaw is also injected into component tests.
     in_components: bool,
+    /// Whether the run ends with a game of tournaments.
+    in_nights: bool,
 }
 
 const CALM: Setting = Setting {
@@ -80,6 +82,7 @@ const CALM: Setting = Setting {
     rules: None,
     script: None,
     in_components: false,
+    in_nights: false,
 };
 const ROUGH: Setting = Setting { late: true, cuts: 3, ..CALM };
 const CRASHES: Setting = Setting { crashes: 12, ..ROUGH };
@@ -234,6 +237,7 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
     ),
     (LaterFlaw::NoProbation, later("no-probation", LEADERS)),
     (LaterFlaw::EndlessProbation, later("endless-probation", LEADERS)),
+    (LaterFlaw::OppositeLinesAdd, later("opposite-lines-add", Setting { in_nights: true, ..CALM })),
     (
         LaterFlaw::FirstRulesUnguarded,
         AnyCanary {
@@ -312,6 +316,11 @@ pub(crate) fn inject(flaws: Flaws, names: &[String]) -> Flaws {
 pub(crate) fn component_flaws(names: &[String]) -> Flaws {
     let canaries = later_canaries(names).filter(|(_, it)| it.setting.in_components);
     canaries.map(|(flaw, _)| *flaw).fold(Flaws::NONE, Flaws::and_later)
+}
+
+/// Whether one of the flaws with these names shows only in a tournament.
+pub(crate) fn breaks_nights(names: &[String]) -> bool {
+    later_canaries(names).any(|(_, canary)| canary.setting.in_nights)
 }
 
 fn later_canaries(names: &[String]) -> impl Iterator<Item = &(LaterFlaw, AnyCanary)> {

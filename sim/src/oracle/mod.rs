@@ -20,6 +20,7 @@ mod headers;
 mod keygen;
 mod ledger;
 mod model;
+pub(crate) mod nights;
 mod reconfiguration;
 mod rules;
 mod state;

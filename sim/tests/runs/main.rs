@@ -12,6 +12,7 @@ mod founding;
 mod isolated;
 mod mistakes;
 mod networks;
+mod nights;
 mod regressions;
 mod reports;
 mod restores;

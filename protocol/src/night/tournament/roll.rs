@@ -49,6 +49,16 @@ impl Roll {
         Some(Self { id, ..Self::settle(&mut table.clone(), receipt.claim.dice) })
     }
 
+    /// Returns the roll as a core with these deliberate flaws would read it.
+    #[cfg(feature = "simulation")]
+    #[must_use]
+    pub fn with_flaws(mut self, flaws: crate::hooks::Flaws) -> Self {
+        if flaws.has_later(crate::hooks::LaterFlaw::OppositeLinesAdd) {
+            self.turns.values_mut().for_each(|turn| turn.side = turn.line.stakes.into());
+        }
+        self
+    }
+
     /// Settles the roll in progress at `table`.
     pub(in crate::night) fn settle(table: &mut Table, dice: Dice) -> Self {
         let mut turns = stakes(table);

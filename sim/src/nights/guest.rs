@@ -1,0 +1,353 @@
+//! A guest's program: it plays from what its own node proves, and checks the scores with a real
+//! [`Audit`] and [`SeatWitness`].
+
+use std::time::Duration;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::game::{Claim, Game, GameOperation};
+use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
+use bitcraps_protocol::craps::{Bet, Chips, Number, Phase, Player, Round, Table};
+use bitcraps_protocol::event::{Action, Command, CommandId, Notice};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::light::{Proven, Query, Unavailable};
+use bitcraps_protocol::night::{Audit, NightId, Report, SeatWitness};
+use bitcraps_protocol::node::{LightOutput, QueryError, RequestId, SubmissionId};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::Flaws;
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::List;
+
+use super::host::{fetch_roll, roll_of};
+use super::network::{HOST, Network, Process};
+use super::plan::{millis, one_in, pick};
+use crate::oracle::nights::line_bet;
+use crate::workload::games::link;
+
+/// The time after which a player gives up on an operation.
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time after which a shooter no longer waits for the others.
+const READY_TIMEOUT: Duration = Duration::from_secs(9);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// One run of the program, from its start to a reload.
+pub(super) struct Guest {
+    /// The latest scores and verdict, of the night that the guest's node shows.
+    pub(super) report: Option<(NightId, Report)>,
+    /// The witness and its table. A reload may keep it.
+    pub(super) witness: Option<(TableId, SeatWitness)>,
+    machine: usize,
+    view: View,
+    /// Whether anything has changed since the report.
+    is_stale: bool,
+    audit: Option<Audit>,
+    request: Option<RequestId>,
+    next_request: Time,
+    pending: Option<Pending>,
+    /// The bets that are yet to be made in a round, and the time at which it was first seen.
+    turn: Option<(Round, Time, Vec<(Bet, u64)>)>,
+    next_move: Time,
+    rng: Rng,
+    flaws: Flaws,
+}
+
+/// The proved state that a guest has.
+#[derive(Default)]
+struct View {
+    height: Height,
+    game: Option<Game>,
+    /// The game's table, once it is known. The inner `None` is a closed one.
+    table: Option<(TableId, Option<Table>)>,
+    balance: u64,
+}
+
+/// An operation whose result the view does not show yet.
+struct Pending {
+    submission: Option<SubmissionId>,
+    id: Option<CommandId>,
+    done_at: Option<Height>,
+    is_bet: bool,
+    deadline: Time,
+}
+
+impl Guest {
+    pub(super) fn new(machine: usize, rng: Rng, flaws: Flaws) -> Self {
+        Self {
+            report: None,
+            witness: None,
+            machine,
+            view: View::default(),
+            is_stale: false,
+            audit: None,
+            request: None,
+            next_request: Time::ZERO,
+            pending: None,
+            turn: None,
+            next_move: Time::ZERO,
+            rng,
+            flaws,
+        }
+    }
+
+    /// Reads the node, checks the scores, and makes a move. Only a guest who `joins` uses the link.
+    pub(super) fn step(&mut self, network: &mut Network, joins: bool) {
+        let own = network.machines[self.machine].address.peer;
+        let height = self.view.height;
+        self.read_state(network);
+        self.read_outputs(network);
+        self.is_stale |= self.view.height != height;
+        let Some(game) = &self.view.game else { return };
+        let night = NightId { host: network.machines[HOST].address.peer, started: game.started };
+        if self.view.height != height {
+            network.follow_night(self.machine, night);
+        }
+        let is_betting = self.is_betting();
+        if let Some((id, Some(table))) = &self.view.table {
+            self.witness.take_if(|(witnessed, _)| witnessed != id);
+            let (_, witness) = self.witness.get_or_insert_with(|| (*id, SeatWitness::new(own)));
+            witness.observe(table, is_betting);
+        }
+        self.check_scores(network, night);
+        let is_online = network.machines[self.machine].is_online;
+        if is_online && self.pending.is_none() && network.now >= self.next_move {
+            self.next_move = network.now + millis(&mut self.rng, 600);
+            if let Some(operation) = self.choose(network, joins) {
+                self.submit(network, operation);
+            }
+        }
+    }
+
+    /// Returns the round and the line bet, if the guest has seen it on the table before a come-out.
+    pub(super) fn seen_line(&self, own: PeerId) -> Option<(u64, i64)> {
+        let table = self.view.table.as_ref()?.1.as_ref()?;
+        let is_betting = matches!(table.phase(), Phase::Betting { .. });
+        let line = line_bet(table, own);
+        let is_up = is_betting && table.point().is_none() && line != 0 && self.pending.is_none();
+        is_up.then_some((table.round().0, line))
+    }
+
+    /// Whether a line bet is under way.
+    pub(super) fn is_betting(&self) -> bool {
+        self.pending.as_ref().is_some_and(|pending| pending.is_bet)
+    }
+
+    /// Returns the round of the table that the guest sees.
+    pub(super) fn round(&self) -> Option<u64> {
+        Some(self.view.table.as_ref()?.1.as_ref()?.round().0)
+    }
+
+    fn read_state(&mut self, network: &mut Network) {
+        let [host, own] = [HOST, self.machine].map(|index| network.machines[index].address.peer);
+        let view = &mut self.view;
+        network.call(self.machine, |process, now| match process {
+            Process::Full(node) if node.header().height == view.height => {}
+            Process::Full(node) => {
+                let (state, game) = (node.state(), node.state().game(&host));
+                let table = |id| (id, state.table(id).map(|entry| entry.table.clone()));
+                *view = View {
+                    height: node.header().height,
+                    game: game.cloned(),
+                    table: game.map(|game| table(game.table)),
+                    balance: state.account(&own).unwrap_or_default().balance.0,
+                };
+            }
+            Process::Light(node) => {
+                while let Some((query, proven)) = node.poll_update() {
+                    view.update(query, proven);
+                }
+                let table = view.game.as_ref().map(|game| game.table);
+                view.table.take_if(|(id, _)| Some(*id) != table);
+                let keys = [StateKey::Game(host), StateKey::Account(own)];
+                let keys = keys.into_iter().chain(table.map(StateKey::Table)).collect();
+                node.subscribe(now, List::new(keys).expect("three keys fit"), None);
+            }
+        });
+    }
+
+    fn read_outputs(&mut self, network: &mut Network) {
+        for output in std::mem::take(&mut network.machines[self.machine].outputs) {
+            match output {
+                LightOutput::Answer { question, answer } if self.request == Some(question) => {
+                    self.on_receipt(network.now, answer);
+                }
+                LightOutput::Submitted { submission, answer } => {
+                    let is_own = |own: &&mut Pending| own.submission == Some(submission);
+                    let Some(pending) = self.pending.as_mut().filter(is_own) else { continue };
+                    pending.id = answer.ok();
+                    self.pending.take_if(|pending| pending.id.is_none());
+                }
+                LightOutput::Action(Action::Notify(Notice::Done { id, height, .. })) => {
+                    if let Some(pending) = self.pending.as_mut().filter(|own| own.id == Some(id)) {
+                        pending.done_at = Some(height);
+                    }
+                }
+                LightOutput::Action(Action::Notify(Notice::Failed { id, .. })) => {
+                    self.pending.take_if(|pending| pending.id == Some(id));
+                }
+                LightOutput::Answer { .. } | LightOutput::Action(_) | LightOutput::Keep(_) => {}
+            }
+        }
+        self.pending.take_if(|pending| {
+            let is_shown = pending.done_at.is_some_and(|height| height <= self.view.height);
+            is_shown || network.now >= pending.deadline
+        });
+    }
+
+    fn on_receipt(&mut self, now: Time, answer: Result<Proven, QueryError>) {
+        (self.request, self.is_stale) = (None, true);
+        let Some(audit) = &mut self.audit else { return };
+        if let Ok(Proven::Receipt(receipt, _)) = &answer {
+            return audit.add_roll(roll_of(receipt, self.flaws));
+        }
+        if matches!(answer, Err(QueryError::Lack(Unavailable::Unknown))) {
+            audit.note_missing_roll();
+        }
+        self.next_request = now + RETRY_DELAY;
+    }
+
+    fn check_scores(&mut self, network: &mut Network, night: NightId) {
+        if self.audit.take_if(|audit| audit.dossier().night() != night).is_some() {
+            (self.report, self.request, self.turn) = (None, None, None);
+        }
+        let Some(dossier) = network.machines[self.machine].records(night) else { return };
+        let Some((table, _)) = self.view.table else { return };
+        let round = self.round();
+        self.is_stale |= self.audit.as_ref().is_none_or(|audit| audit.dossier() != dossier);
+        let audit = self.audit.get_or_insert_with(|| Audit::new(dossier.clone(), round));
+        audit.set_dossier(dossier);
+        audit.set_round(round);
+        while let Some(round) = audit.wanted_roll()
+            && self.request.is_none()
+            && network.now >= self.next_request
+        {
+            self.is_stale = true;
+            let is_served = network.call(self.machine, |process, now| match process {
+                Process::Full(node) => match fetch_roll(node, table, round, self.flaws) {
+                    Ok(Some(roll)) => {
+                        audit.add_roll(roll);
+                        true
+                    }
+                    Ok(None) => {
+                        audit.note_missing_roll();
+                        false
+                    }
+                    Err(_) => false,
+                },
+                Process::Light(node) => {
+                    let query = Query::Receipt { table, round: Round(round), player: None };
+                    self.request = node.ask(now, query).ok();
+                    self.request.is_some()
+                }
+            });
+            if is_served != Some(true) {
+                self.next_request = network.now + RETRY_DELAY;
+            }
+        }
+        if std::mem::take(&mut self.is_stale) {
+            let witness = self.witness.as_ref().filter(|(witnessed, _)| *witnessed == table);
+            let report = audit.report(witness.map(|(_, witness)| witness));
+            self.report = report.map(|report| (night, report));
+        }
+    }
+
+    fn choose(&mut self, network: &Network, joins: bool) -> Option<Operation> {
+        let [host, own] = [HOST, self.machine].map(|index| network.machines[index].address.peer);
+        let game = self.view.game.as_ref()?;
+        if joins && game.members.get(&own).is_none_or(|member| member.is_guest) {
+            let is_waiting = game.invitation.as_ref()?.waiting.contains(&own);
+            let claim = || Claim::sign(&link(0), network.genesis.network(), host, own);
+            return (!is_waiting).then(|| GameOperation::Claim(claim()).into());
+        }
+        let (id, Some(table)) = self.view.table.as_ref()? else { return None };
+        let (id, round, player) = (*id, table.round(), Player(own.0));
+        let seat = table.seats().iter().find(|seat| seat.player == player && !seat.leaving);
+        let Some(seat) = seat.filter(|_| !table.is_away(player)) else {
+            self.next_move = network.now + RETRY_DELAY;
+            let may_sit = !table.is_removed(player) && !table.is_closing();
+            return may_sit.then_some(Operation::Sit { table: id });
+        };
+        if table.is_paused() || !matches!(table.phase(), Phase::Betting { .. }) {
+            return None;
+        }
+        let stake = self.report.as_ref().map_or(game.buy_in.0 / 50, |own| own.1.tournament.stake());
+        let most = self.view.balance.min(table.rules().limits.line.max.0);
+        self.turn.take_if(|(seen, ..)| *seen != round);
+        let (_, since, bets) = self.turn.get_or_insert_with(|| {
+            (round, network.now, draw_bets(table.point().is_some(), stake, most, &mut self.rng))
+        });
+        let bet = |bet, amount: u64| Operation::Bet {
+            table: id,
+            round,
+            bet,
+            amount: Chips(amount.min(most)),
+        };
+        if let Some((kind, amount)) = bets.pop() {
+            return Some(bet(kind, amount));
+        }
+        if table.shooter() != Some(player) {
+            return (!seat.ready).then_some(Operation::Ready { table: id, round });
+        }
+        let has_line = table
+            .bets()
+            .any(|(owner, bet, _)| owner == player && matches!(bet, Bet::Pass | Bet::DontPass));
+        if table.point().is_none() && !has_line {
+            let pass_dice = Operation::PassDice { table: id, round };
+            return Some(if most > 0 { bet(Bet::Pass, stake) } else { pass_dice });
+        }
+        let waits = table.waiting_for().any(|other| other != player);
+        let is_due = !waits || network.now >= *since + READY_TIMEOUT;
+        is_due.then_some(Operation::Roll { table: id, round })
+    }
+
+    fn submit(&mut self, network: &mut Network, operation: Operation) {
+        let mut is_bet = false;
+        if let Operation::Bet { round, bet: Bet::Pass | Bet::DontPass, .. } = operation
+            && let Some((_, witness)) = &mut self.witness
+        {
+            witness.note_bet(round.0);
+            is_bet = true;
+        }
+        let command = Command::Operate(operation);
+        let submitted = network.call(self.machine, |process, now| match process {
+            Process::Full(node) => node.submit(now, command).map(|id| (None, Some(id))),
+            Process::Light(node) => node.submit(now, command).map(|number| (Some(number), None)),
+        });
+        if let Some(Ok((submission, id))) = submitted {
+            let deadline = network.now + OPERATION_TIMEOUT;
+            self.pending = Some(Pending { submission, id, done_at: None, is_bet, deadline });
+        }
+    }
+}
+
+impl View {
+    fn update(&mut self, query: Query, proven: Proven) {
+        let (Query::Entry(key), Proven::Entry(header, entry)) = (query, proven) else { return };
+        self.height = header.height;
+        match (key, entry.map(|entry| *entry)) {
+            (_, Some(StateEntry::Game(game))) => self.game = Some(*game),
+            (_, Some(StateEntry::Account(account))) => self.balance = account.balance.0,
+            (StateKey::Table(id), Some(StateEntry::Table(entry))) => {
+                self.table = Some((id, Some(entry.table)));
+            }
+            (StateKey::Table(id), None) => self.table = Some((id, None)),
+            _ => {}
+        }
+    }
+}
+
+/// Draws a player's bets for one roll: mostly the stake, and else what the scores must correct.
+fn draw_bets(has_point: bool, stake: u64, most: u64, rng: &mut Rng) -> Vec<(Bet, u64)> {
+    let mut bets = match rng.below(12) {
+        _ if has_point => Vec::new(),
+        0..4 => vec![(Bet::Pass, stake)],
+        4..7 => vec![(Bet::DontPass, stake)],
+        7 | 8 => vec![(Bet::Pass, stake), (Bet::DontPass, 1 + rng.below(stake.max(1)))],
+        9 => vec![(Bet::Pass, 1 + rng.below(stake.max(1)))],
+        10 => vec![(pick(rng, &[Bet::Pass, Bet::DontPass]), most)],
+        _ => Vec::new(),
+    };
+    if one_in(rng, 5) {
+        let others = [Bet::PassOdds, Bet::Field, Bet::AnySeven, Bet::Come, Bet::Place(Number::Six)];
+        bets.push((pick(rng, &others), pick(rng, &[stake, 6, 30, most])));
+    }
+    bets
+}

@@ -1,0 +1,193 @@
+//! The model of a tournament's scores and places (`drivers/docs/reference/nights.md`, "The score").
+//! It shares no code with `protocol::night`, and reads the bets from the chain's tables.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_protocol::craps::{Bet, Dice, Moment, Player, Table};
+use bitcraps_protocol::identity::PeerId;
+
+/// A tournament's terms, and the host's decisions.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Night {
+    pub(crate) buy_in: i64,
+    pub(crate) stakes: [i64; 3],
+    pub(crate) come_outs: u32,
+    pub(crate) is_fair: bool,
+    /// The table's round of the first roll.
+    pub(crate) first_roll: u64,
+    /// The line bets that were returned with a seat, by round and player.
+    pub(crate) freed: BTreeMap<(u64, PeerId), i64>,
+    /// Each change of whether a player competes, with its first round.
+    pub(crate) admissions: Vec<(u64, PeerId, bool)>,
+    pub(crate) banned: BTreeSet<PeerId>,
+}
+
+/// The results of a tournament that has ended.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Results {
+    pub(crate) players: BTreeMap<PeerId, Entrant>,
+    /// The number of decided come-outs.
+    pub(crate) played: u32,
+    /// The number of rolls that count.
+    pub(crate) rolls: u64,
+    /// The names of the rules that have changed a score.
+    pub(crate) applied: BTreeSet<&'static str>,
+    outsiders: BTreeSet<PeerId>,
+    /// The returned line bets that are not decided.
+    returned: BTreeMap<PeerId, i64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Entrant {
+    pub(crate) score: i64,
+    pub(crate) missed: i64,
+    pub(crate) skipped: u32,
+}
+
+/// A player's stakes and net winnings on one roll: on the line, and elsewhere.
+#[derive(Clone, Copy, Debug, Default)]
+struct Play {
+    line: i64,
+    stakes: [i64; 2],
+    nets: [i64; 2],
+}
+
+impl Night {
+    /// Scores the rolls of a table with the standard rules, from the first one on. Each is given
+    /// by the table while the dice were in the air.
+    pub(crate) fn score(&self, rolls: &[(Table, Dice)]) -> Results {
+        let mut results = Results::default();
+        for (table, dice) in rolls {
+            if results.played == 3 * self.come_outs {
+                break;
+            }
+            self.admit(&mut results);
+            self.score_roll(&mut results, table, *dice);
+            results.rolls += 1;
+        }
+        self.admit(&mut results);
+        results
+    }
+
+    /// Returns the best and the worst place that a player can have. They differ if a roll-off decides.
+    pub(crate) fn places(&self, results: &Results, player: PeerId) -> Option<(u64, u64)> {
+        let mut contenders = results.players.clone();
+        contenders
+            .retain(|key, own| !self.banned.contains(key) && 2 * own.skipped <= results.played);
+        let own = contenders.get(&player)?.score;
+        let ahead = contenders.values().filter(|other| other.score > own).count() as u64;
+        let level = contenders.values().filter(|other| other.score == own).count() as u64;
+        Some((ahead + 1, ahead + if self.is_fair { level } else { 1 }))
+    }
+
+    /// Applies the admissions of the next round.
+    fn admit(&self, results: &mut Results) {
+        let next = self.first_roll + results.rolls;
+        for &(_, player, competes) in self.admissions.iter().filter(|(round, ..)| *round == next) {
+            if competes {
+                results.outsiders.remove(&player);
+            } else {
+                results.outsiders.insert(player);
+                results.players.remove(&player);
+            }
+        }
+    }
+
+    fn score_roll(&self, results: &mut Results, table: &Table, dice: Dice) {
+        let point = table.point().map(|point| point.total());
+        let decision = line_decision(point, dice.total());
+        let mut plays = plays(table, dice);
+        let freed = self.freed.iter().filter(|((round, _), _)| *round == table.round().0);
+        results.returned.extend(freed.map(|((_, player), line)| (*player, *line)));
+        results.returned.retain(|player, _| plays.get(player).is_none_or(|own| own.stakes[0] == 0));
+        for (player, &line) in &results.returned {
+            let play = plays.entry(*player).or_default();
+            let (pass, dont_pass) = decision.unwrap_or_default();
+            (play.line, play.stakes[0]) = (line, line.abs());
+            play.nets[0] = line.abs() * if line < 0 { dont_pass } else { pass };
+            results.applied.extend((play.nets[0] != 0).then_some("returned line bet counted"));
+        }
+        for (player, play) in &plays {
+            let takes_part =
+                point.is_none() || play.nets != [0, 0] || results.returned.contains_key(player);
+            if takes_part && !results.outsiders.contains(player) {
+                self.enter(results, *player, results.played + u32::from(point.is_some()));
+            }
+        }
+        let stake = self.stake(results.played);
+        for (player, entrant) in &mut results.players {
+            let Play { line, stakes, nets } = plays.get(player).copied().unwrap_or_default();
+            let limits = [entrant.score.max(stake), (entrant.score - stakes[0]).max(0)];
+            for ((stakes, net), limit) in stakes.into_iter().zip(nets).zip(limits) {
+                let is_capped = net > 0 && stakes > limit;
+                entrant.score += if is_capped { net * limit / stakes } else { net };
+                results.applied.extend(is_capped.then_some("winnings above the limit dropped"));
+            }
+            if point.is_none() {
+                let missed = (stake - line.abs()).max(0);
+                entrant.score -= missed;
+                entrant.missed += missed;
+                entrant.skipped += u32::from(line == 0);
+            }
+        }
+        if decision.is_some() {
+            results.played += 1;
+            results.returned.clear();
+        }
+    }
+
+    fn enter(&self, results: &mut Results, player: PeerId, skipped: u32) {
+        if results.players.contains_key(&player) {
+            return;
+        }
+        let missed = (0..skipped).map(|come_out| self.stake(come_out)).sum();
+        let last_place = results.players.values().map(|other| other.score).min();
+        let score = match last_place {
+            Some(last_place) if !self.is_fair => last_place.min(self.buy_in - missed),
+            Some(_) | None => self.buy_in - missed,
+        };
+        results.applied.extend((skipped > 0).then_some("latecomer entered"));
+        results.players.insert(player, Entrant { score, missed, skipped });
+    }
+
+    fn stake(&self, come_out: u32) -> i64 {
+        self.stakes[(come_out / self.come_outs) as usize]
+    }
+}
+
+/// Returns a player's stake on the pass line, minus that on don't pass.
+pub(crate) fn line_bet(table: &Table, player: PeerId) -> i64 {
+    let bets = table.bets().filter(|(owner, ..)| *owner == Player(player.0));
+    let signs = bets.map(|(_, bet, stake)| {
+        (i64::from(bet == Bet::Pass) - i64::from(bet == Bet::DontPass)) * stake.0 as i64
+    });
+    signs.sum()
+}
+
+/// Returns the net winnings of one chip on pass and of one on don't pass, if the roll decides them.
+const fn line_decision(point: Option<u8>, total: u8) -> Option<(i64, i64)> {
+    match (point, total) {
+        (None, 7 | 11) => Some((1, -1)),
+        (None, 2 | 3) | (Some(_), 7) => Some((-1, 1)),
+        (None, 12) => Some((-1, 0)),
+        (Some(point), _) if point == total => Some((1, -1)),
+        _ => None,
+    }
+}
+
+/// Lists everybody who has a seat. The model of craps checks the payouts, and no bet has a vig.
+fn plays(table: &Table, dice: Dice) -> BTreeMap<PeerId, Play> {
+    let group = |bet| usize::from(!matches!(bet, Bet::Pass | Bet::DontPass));
+    let seats = table.seats().iter().map(|seat| PeerId(seat.player.0));
+    let play = |player| (player, Play { line: line_bet(table, player), ..Play::default() });
+    let mut plays = BTreeMap::from_iter(seats.map(play));
+    for (player, bet, stake) in table.bets() {
+        plays.entry(PeerId(player.0)).or_default().stakes[group(bet)] += stake.0 as i64;
+    }
+    for bet in table.clone().settle(dice, Moment::default()).resolved {
+        let spent = if bet.stays { 0 } else { bet.stake.0 as i64 };
+        let play = plays.entry(PeerId(bet.player.0)).or_default();
+        play.nets[group(bet.bet)] += bet.credited.0 as i64 - spent;
+    }
+    plays
+}
