@@ -3,11 +3,11 @@
 
 mod explained;
 
-use bitcraps_protocol::fuzzing::{SIGNATURES, TARGETS, Target};
+use bitcraps_protocol::fuzzing::{DIRECTOR, NIGHT, SIGNATURES, TARGETS, Target};
 
 /// Returns all targets.
 pub fn targets() -> impl Iterator<Item = Target> {
-    let targets = TARGETS.into_iter().chain([SIGNATURES]);
+    let targets = TARGETS.into_iter().chain([SIGNATURES, NIGHT, DIRECTOR]);
     #[cfg(feature = "simulator")]
     let targets = targets
         // The fuzzer runs these instead of the core's targets of the same names.

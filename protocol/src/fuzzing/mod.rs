@@ -13,6 +13,7 @@ mod keygen;
 mod keyring;
 pub(crate) mod light;
 mod mesh;
+mod night;
 mod post;
 mod receipts;
 mod session;
@@ -34,6 +35,7 @@ pub use keygen::keygen;
 pub use keyring::keyring;
 pub use light::light;
 pub use mesh::mesh;
+pub use night::{DIRECTOR, NIGHT, director, night};
 pub use post::post;
 pub use receipts::receipts;
 pub use session::session;
@@ -52,7 +54,7 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-/// The targets of this crate, apart from [`SIGNATURES`].
+/// The targets of this crate, apart from [`SIGNATURES`], [`NIGHT`] and [`DIRECTOR`].
 pub const TARGETS: [Target; 12] = [
     Target { name: "wire", body: wire, seeds: wire::seeds },
     Target { name: "session", body: session, seeds: session::seeds },

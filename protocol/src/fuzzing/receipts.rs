@@ -52,7 +52,7 @@ pub fn receipts(bytes: &[u8]) {
     }
 }
 
-fn change(bytes: &mut Vec<u8>, other: &[u8], choices: &mut Choices<'_>) {
+pub(super) fn change(bytes: &mut Vec<u8>, other: &[u8], choices: &mut Choices<'_>) {
     if bytes.is_empty() {
         return;
     }

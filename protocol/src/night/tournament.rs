@@ -183,7 +183,7 @@ impl Tournament {
     }
 
     /// Returns the hash of the scored rolls; zero before the first.
-    pub(super) fn rolls_hash(&self) -> Hash {
+    pub(crate) fn rolls_hash(&self) -> Hash {
         self.rolls_hash.as_ref().and_then(|digits| digits.parse().ok()).unwrap_or_default()
     }
 

@@ -44,6 +44,8 @@ pub use crate::consensus::halt::{Halt, HaltCause};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use common::extension::Extension;
 pub use common::newcomer::{Introduction, OutdatedKeyError};
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) use common::nights::NightMessage;
 pub use common::output::{
     LightEvent, LightOutput, QueryError, RequestId, SubmissionId, SubmitError,
 };
