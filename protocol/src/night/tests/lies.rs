@@ -241,12 +241,13 @@ fn witness_objects_only_if_it_is_certain() {
     taken_down.stand(anna, Moment::default()).unwrap();
     let freed = taken_down.clone();
     taken_down.sit(anna).unwrap();
-    let cases: [(&[(&Table, bool)], _); 6] = [
+    let cases: [(&[(&Table, bool)], _); 7] = [
         (&[(&seated, false)], Some(0)),
         (&[(&betting, false), (&freed, false)], Some(10)),
         (&[(&betting, false), (&taken_down, false)], None),
         (&[(&seated, true), (&freed, false)], None),
         (&[(&betting, false), (&first, false)], None),
+        (&[(&freed, false)], None),
         (&[], None),
     ];
     for (index, (states, seen)) in cases.into_iter().enumerate() {
