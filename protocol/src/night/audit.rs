@@ -70,7 +70,7 @@ impl Audit {
     /// Starts the check of a verified dossier. `round` is as in [`Self::set_round`].
     pub fn new(dossier: Dossier, round: Option<u64>) -> Self {
         let mut audit = Self {
-            own: binding(&dossier).before_first_roll(),
+            own: before_first_roll(&dossier),
             dossier,
             rolls: BTreeMap::new(),
             comparison: Comparison::Pending,
@@ -272,7 +272,7 @@ impl Audit {
 
     /// Scores the known rolls under the latest record, and drops those that do not count.
     fn score_again(&mut self) {
-        self.own = binding(&self.dossier).before_first_roll();
+        self.own = before_first_roll(&self.dossier);
         self.comparison = Comparison::Pending;
         self.compare();
         let mut known = core::mem::take(&mut self.rolls);
@@ -318,6 +318,24 @@ fn binding(dossier: &Dossier) -> &Record {
         Some(played) if dossier.latest().stage == Stage::Cancelled && played.has_rolls() => played,
         Some(_) | None => dossier.latest(),
     }
+}
+
+/// Returns the tournament to score. After a conflict, what the host had signed first still holds, or
+/// the scores would follow the lie.
+fn before_first_roll(dossier: &Dossier) -> Tournament {
+    let record = binding(dossier);
+    let Some(first) = dossier.contradicted().filter(|first| first.table == record.table) else {
+        return record.before_first_roll();
+    };
+    if first.is_final() {
+        return first.before_first_roll();
+    }
+    let settled = first.rulings.iter().filter(|ruling| ruling.roll < first.next_roll);
+    let later = record.rulings.iter().filter(|ruling| ruling.roll >= first.next_roll);
+    let rulings = Vec::from_iter(settled.chain(later).copied());
+    let mut tournament = Tournament::on(first.terms).with_rulings(&rulings);
+    tournament.banned = record.before_first_roll().banned;
+    tournament
 }
 
 fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {

@@ -79,6 +79,12 @@ impl Dossier {
         later.record().conflict_with(earlier.record())
     }
 
+    /// Returns the earlier of the two records in a [conflict](Self::conflict).
+    pub(super) fn contradicted(&self) -> Option<&Record> {
+        let [earlier, _] = self.conflict().and(self.conflict.as_deref())?;
+        Some(earlier.record())
+    }
+
     /// Adds the records of another verified dossier of this night. Returns whether that was news.
     pub fn merge(&mut self, other: &Self) -> bool {
         let mut records = Vec::from_iter(self.records().chain(other.records()));

@@ -86,6 +86,23 @@ fn changed_score_is_not_shown_even_if_it_cannot_be_compared() {
 }
 
 #[test]
+fn scores_do_not_follow_the_lie_in_a_conflict() {
+    let lies: [fn(&mut Record); 2] =
+        [|record| record.rulings = List::default(), |record| record.terms.chips += 100];
+    let mut running = World::with_freed_seat();
+    running.tick();
+    for (world, edit) in
+        [&running, &ended_early()].into_iter().flat_map(|world| lies.map(|edit| (world, edit)))
+    {
+        let mut held = world.dossier().clone();
+        held.merge(&dossier(Record { revision: u64::MAX, ..world.forge(edit) }));
+        let report = world.audit(held).report(None).unwrap();
+        assert!(matches!(report.check.alarms[..], [Alarm::Conflict { .. }, ..]));
+        assert_eq!(report.tournament.scores, world.report().tournament.scores);
+    }
+}
+
+#[test]
 fn rewritten_record_is_a_conflict_or_with_a_restart_a_claim() {
     use ChangeKind::{Admission, End, FreedSeat, Rolls, Terms};
 

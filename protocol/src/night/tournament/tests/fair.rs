@@ -1,5 +1,7 @@
 //! The fair terms: their limits, a latecomer's start, the roll-off, and who wins under them.
 
+#![allow(clippy::float_arithmetic, reason = "percentages for the manual, and nothing but tests")]
+
 use proptest::prelude::*;
 
 use super::*;
