@@ -23,6 +23,9 @@ use super::plan::{millis, one_in, pick};
 use crate::oracle::nights::line_bet;
 use crate::workload::games::link;
 
+/// Bets with their amounts.
+type Bets = Vec<(Bet, u64)>;
+
 /// The time after which a player gives up on an operation.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time after which a shooter no longer waits for the others.
@@ -44,7 +47,7 @@ pub(super) struct Guest {
     next_request: Time,
     pending: Option<Pending>,
     /// The bets that are yet to be made in a round, and the time at which it was first seen.
-    turn: Option<(Round, Time, Vec<(Bet, u64)>)>,
+    turn: Option<(Round, Time, Bets)>,
     next_move: Time,
     rng: Rng,
     flaws: Flaws,
