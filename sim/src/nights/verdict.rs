@@ -168,7 +168,7 @@ impl Game {
         let own = own.expect("its record is final");
         self.compare(&night, &results, own).map_err(|why| wrong(format!("the host {why}")))?;
         // The other lies change the inputs of the guests' scores.
-        let has_true_inputs = matches!(self.lie(), None | Some(LieKind::Score | LieKind::TwoFaces));
+        let has_true_inputs = matches!(self.lie(), None | Some(LieKind::Score));
         for person in self.people.iter().filter(|_| has_true_inputs) {
             let Report { tournament, check, .. } = self.report_of(person).expect("it is final");
             let wrong = |message| self.failure(Check::Prediction, person.machine, message);
