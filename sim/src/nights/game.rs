@@ -65,6 +65,8 @@ pub(super) struct Game {
     orders: Vec<Operation>,
     /// The round that the table had before a restore whose result is not known yet.
     round_before_restore: Option<u64>,
+    /// Whether the chain has gone back on any night. A guest may be told only on the next.
+    has_gone_back: bool,
     next_dial: Time,
     rng: Rng,
     flaws: Flaws,
@@ -114,6 +116,7 @@ impl Game {
             crash_after_store: None,
             orders: Vec::new(),
             round_before_restore: None,
+            has_gone_back: false,
             next_dial: Time::ZERO,
             rng: rng.fork("game"),
             flaws,
@@ -354,7 +357,7 @@ impl Game {
             None => None,
         };
         if let Some(halt) = halt {
-            if halt.cause != HaltCause::GameRestored || !self.facts.is_restored {
+            if halt.cause != HaltCause::GameRestored || !self.has_gone_back {
                 return Err(self.failure(Check::Halted, machine, format!("{halt:?}")));
             }
             self.note(format_args!("guest {index} is told of a restore"));
@@ -485,6 +488,7 @@ impl Game {
     fn restore(&mut self, chain: ChainCopy, director: DirectorCopy) {
         let (mut storage, stored) = self.backup.clone().expect("a night begins with a backup");
         if chain != ChainCopy::Current {
+            self.has_gone_back = true;
             let records = self.people.iter().filter_map(|person| self.record_at(person.machine));
             let round = records.map(|record| record.next_roll).max();
             self.round_before_restore = round.max(self.table().map(|table| table.round().0));
