@@ -199,6 +199,10 @@ pub enum LaterFlaw {
     /// A light node believes a peer's acceptance of a transaction that the validators have refused.
     AcceptanceBelieved,
     /// In a tournament's scores, opposite line bets add up to the stake instead of cancelling.
+    #[cfg_attr(
+        not(feature = "simulation"),
+        allow(dead_code, reason = "only a simulator plants it")
+    )]
     OppositeLinesAdd,
 }
 

@@ -50,7 +50,7 @@ impl Host {
         let parse = |json| serde_json::from_str(json).expect("a director reads its own state");
         let director: Director = stored.map(parse).unwrap_or_default();
         Self {
-            presence: Presence::new(director.pages(), Time::ZERO),
+            presence: Presence::of(&director, Time::ZERO),
             director,
             published: Vec::new(),
             began_at: None,

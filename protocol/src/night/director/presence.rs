@@ -7,7 +7,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use core::time::Duration;
 
-use super::Scene;
+use super::{Director, Scene};
+use crate::night::HoldKind;
 use crate::time::Time;
 
 /// The age at which a page's heartbeat, which is due every two seconds, is missing.
@@ -31,13 +32,30 @@ pub struct Presence {
     have_sat: BTreeSet<String>,
     /// The start of the night in the latest scene.
     started_ms: Option<u64>,
+    /// The players for whom the table rested before this start, until each is linked.
+    awaited: BTreeSet<String>,
 }
 
 impl Presence {
+    /// Continues after a start of the host's program. A tournament that was resting goes on only
+    /// once its players are back, and not merely because they have time to reconnect.
+    pub fn of(director: &Director, now: Time) -> Self {
+        let is_resting =
+            director.tonight.hold.as_ref().is_some_and(|own| own.kind == HoldKind::Rest);
+        let mut expected = director.pages.clone();
+        let Some(tournament) = director.tournament().filter(|own| is_resting && !own.has_ended)
+        else {
+            return Self::new(&expected, now);
+        };
+        expected.extend(tournament.scores.keys().cloned());
+        Self { awaited: expected.clone(), ..Self::new(&expected, now) }
+    }
+
     /// Expects the `pages` that were seated before this start.
-    pub fn new(pages: &BTreeSet<String>, now: Time) -> Self {
+    fn new(pages: &BTreeSet<String>, now: Time) -> Self {
         let deadlines = pages.iter().map(|key| (key.clone(), Some(now + RESTART_GRACE))).collect();
-        Self { deadlines, seats: BTreeMap::new(), have_sat: pages.clone(), started_ms: None }
+        let (seats, awaited) = Default::default();
+        Self { deadlines, seats, have_sat: pages.clone(), started_ms: None, awaited }
     }
 
     /// Returns tonight's players who are offline.
@@ -65,7 +83,10 @@ impl Presence {
             let is_present = linked.get(key).is_some_and(|age| *age < Some(HEARTBEAT_TIMEOUT));
             *deadline = (!is_present).then(|| deadline.unwrap_or(now + GRACE));
         }
-        self.deadlines.iter().filter(|(_, at)| is_due(at)).map(|(key, _)| key.clone()).collect()
+        self.awaited.retain(|key| self.deadlines.get(key).is_some_and(Option::is_some));
+        let offline =
+            self.deadlines.iter().filter(|(key, at)| is_due(at) || self.awaited.contains(*key));
+        offline.map(|(key, _)| key.clone()).collect()
     }
 }
 

@@ -1,6 +1,7 @@
 use super::*;
 use crate::chain::TableId;
 use crate::night::Score;
+use crate::time::Time;
 
 impl Night {
     /// Returns a tournament with two come-outs per round, just after its start.
@@ -68,6 +69,21 @@ fn table_rests_while_only_bots_are_connected() {
     assert_eq!(night.lose_links(&PLAYERS), [Action::Pause]);
     assert_eq!(night.hold(), Some(HoldKind::Rest));
     assert_eq!(night.lose_links(&["ben"]), [Action::Resume, Action::Unseat("ben".into())]);
+}
+
+#[test]
+fn restart_does_not_end_a_rest() {
+    let mut night = Night::tournament();
+    assert_eq!(night.lose_links(&["anna", "ben"]), [Action::Pause]);
+    night.restart();
+    let mut presence = Presence::of(&night.director, Time::ZERO);
+    let mut link = |night: &mut Night, players: &[&str]| {
+        let linked = players.iter().map(|&name| (name.into(), None)).collect();
+        night.scene.offline = presence.update(&night.scene, &linked, Time::ZERO);
+        night.tick()
+    };
+    assert_eq!(link(&mut night, &["cleo"]), NOTHING);
+    assert_eq!(link(&mut night, &["ben", "cleo"])[0], Action::Resume);
 }
 
 #[test]

@@ -135,7 +135,7 @@ impl<'a> Driver<'a> {
             client: client.with_retries(RETRIES),
             humans: humans.clone(),
             rematch,
-            presence: Presence::new(director.pages(), Time::ZERO),
+            presence: Presence::of(&director, Time::ZERO),
             started_at: Instant::now(),
             director,
             stored,
