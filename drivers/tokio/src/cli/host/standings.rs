@@ -5,6 +5,7 @@ mod recorded;
 pub(super) mod stored;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::slice::{from_mut, from_ref};
 use std::time::Duration;
 
@@ -105,7 +106,7 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
     if source == Source::Journal && is_numbered {
         aside(STOPPED);
     }
-    let game = with_bettors(&session.client, game).await;
+    let game = with_bettors(&session.client, game, u64::MAX).await;
     if nights {
         return print_nights(session, game, csv).await;
     }
@@ -200,30 +201,32 @@ fn print_warnings(game: &GameView) {
     }
 }
 
-/// Marks the players who have bet tonight and broken even.
-async fn with_bettors(client: &Client, mut game: GameView) -> GameView {
+/// Marks the players who have broken even with a bet in a night that lasted until `end_ms`.
+async fn with_bettors(client: &Client, mut game: GameView, end_ms: u64) -> GameView {
     let even = game.tonight.players.iter().filter(|row| !row.has_bet && row.net == 0);
     let even = even.map(|row| row.player.peer.clone()).collect();
-    let bettors = bettors(client, game.table, game.started_ms, even).await;
+    let bettors = bettors(client, game.table, game.started_ms..end_ms, even).await;
     game.apply(&NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() });
     game
 }
 
-/// Returns those of `players` who had a bet decided at `table` since a time, as far as the node's
+/// Returns those of `players` who had a bet decided at `table` in a period, as far as the node's
 /// history shows it in time. A light node has none.
 pub(super) async fn bettors(
     client: &Client,
     table: u32,
-    since_ms: u64,
+    period_ms: Range<u64>,
     players: Vec<String>,
 ) -> BTreeSet<String> {
     let mut bettors = BTreeSet::new();
     let search = async {
         for key in players {
-            let (table, since, player) = (Some(table), Some(since_ms), parse_peer(&key).ok());
+            let (table, since, player) =
+                (Some(table), Some(period_ms.start), parse_peer(&key).ok());
             let query = HistoryQuery { table, since, player, last: None };
             let Ok(history) = client.history(&query).await else { return };
-            if history.account.entries.iter().any(|entry| !entry.bets.is_empty()) {
+            let mut entries = history.account.entries.iter();
+            if entries.any(|entry| !entry.bets.is_empty() && entry.time_ms < period_ms.end) {
                 bettors.insert(key);
             }
         }
@@ -264,16 +267,19 @@ async fn numbered(client: &Client, game: GameView, night: u32) -> anyhow::Result
         return Ok(game);
     }
     expect_night(&game, night)?;
-    let found =
-        all_nights(client, game.clone()).await?.into_iter().find(|game| game.night == night);
-    found.with_context(|| {
+    let mut nights = all_nights(client, game.clone()).await?.into_iter();
+    let found = nights.find(|game| game.night == night);
+    let found = found.with_context(|| {
         let record = export::stored_night(&DataDir::new(client.data_dir()), &game, night);
         let export = match record {
             Ok(Some(_)) => ", or add --export FILE and verify that file",
             Ok(None) | Err(_) => "",
         };
         format!("night {night} is not stored here. {MISSING_BLOCKS}{export}")
-    })
+    })?;
+    // A restore from a friend's node returns the blocks, but not the host's list of bettors.
+    let end_ms = nights.next().map_or(u64::MAX, |next| next.started_ms);
+    Ok(with_bettors(client, found, end_ms).await)
 }
 
 fn expect_night(game: &GameView, night: u32) -> Result<(), Usage> {

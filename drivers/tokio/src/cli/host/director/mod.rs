@@ -365,7 +365,9 @@ impl<'a> Driver<'a> {
             // A win and a loss between two steps leave no trace in the standings.
             let even = scene.members.iter().filter(|(_, it)| it.takes_part && !it.has_bet);
             let even = even.map(|(key, _)| key.clone()).collect();
-            for key in standings::bettors(&self.client, table, scene.started_ms, even).await {
+            for key in
+                standings::bettors(&self.client, table, scene.started_ms..u64::MAX, even).await
+            {
                 scene.members.entry(key).and_modify(|member| member.has_bet = true);
             }
         }
