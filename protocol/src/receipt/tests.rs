@@ -254,7 +254,7 @@ fn write_the_kept_receipts() {
 
 #[test]
 fn recalled_roll_has_its_receipt_again() {
-    let mut net = Net::new(1, "test");
+    let mut net = Net::new(4, "test");
     let round = net.roll();
     let (material, receipt) = (net.rolls.material(TABLE, round).unwrap(), net.receipt(round, None));
     net.rolls.forget_beyond(0, BYTES);

@@ -424,8 +424,8 @@ async fn files_of_every_row_are_whole_and_durable() {
     computer.run_alone("host", &["backup", "create", "--target", &bare]).await;
     computer.crashes();
 
-    // These need a page, a gateway or a local network. A move writes them again.
-    for name in ["key-copies", "via", "via-roots", "link-address"] {
+    // These need a page, a gateway, a local network or a tournament. A move writes them again.
+    for name in ["key-copies", "via", "via-roots", "link-address", "night-records"] {
         fs::write(computer.root.join("host").join(name), "\n").unwrap();
     }
     for entry in fs::read_dir(&bare).unwrap() {

@@ -12,7 +12,6 @@ mod diagnostics;
 mod dice;
 pub(super) mod epochs;
 mod events;
-mod nights;
 pub(super) mod offload;
 mod outputs;
 pub(super) mod pending;
@@ -29,7 +28,6 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::common::chat::Messenger;
-use super::common::nights::Nights;
 use super::common::signer::{Signer, nonce_gap};
 #[cfg(feature = "simulation")]
 use super::simulated::{self, Variant as _};
@@ -129,7 +127,6 @@ pub struct Node {
     pub(super) privacy: Privacy,
     circuits: Circuits,
     messenger: Messenger,
-    nights: Nights,
     offload: Offload,
     pub(super) gossip: Option<Gossip>,
     pub(super) actions: Actions,
@@ -211,11 +208,10 @@ impl Node {
             dice: DiceState::new(config.beacon),
             epochs: Epochs::new(),
             pending: Pending::new(config.openings, nonce_gap(&mut rng.fork("nonces")), now),
-            sync: StateSync::new(config.snapshots, network, peers, hooks.clone()),
+            sync: StateSync::new(config.snapshots, network, signer.peer(), peers, hooks.clone()),
             privacy: Privacy::new(keyring, network, rng.fork("keyring"), work, now),
             circuits: Circuits::new(signer.peer(), work),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
-            nights: Nights::new(network, signer.peer()),
             signer,
             offload: Offload::default(),
             gossip: None,

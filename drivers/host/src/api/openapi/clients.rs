@@ -6,13 +6,15 @@
 use serde_json::{Map, Value, json};
 
 /// The unions, and the suffix of their variants' names: `bet` becomes `BetOperation`.
-const UNIONS: [(&str, &str); 7] = [
+const UNIONS: [(&str, &str); 9] = [
     ("ChangeRequest", "Change"),
     ("EventLine", "Event"),
+    ("HostClaim", "Claim"),
     ("NightRequest", "Night"),
     ("OperationRequest", "Operation"),
     ("PlayedView", "Play"),
     ("RotationRequest", "Rotation"),
+    ("ScoreAlarm", "Alarm"),
     ("TransactionView", "Transaction"),
 ];
 

@@ -69,6 +69,6 @@ impl Node {
 
     pub(crate) fn forget_capabilities(&mut self, link: LinkId) {
         self.sync.capabilities.remove(&link);
-        self.nights.remove_link(link);
+        self.sync.nights.remove_link(link);
     }
 }

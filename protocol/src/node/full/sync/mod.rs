@@ -6,6 +6,7 @@ mod directory;
 mod extensions;
 mod fetcher;
 mod leaves;
+mod nights;
 mod proofs;
 mod recovery;
 mod serve_light;
@@ -26,6 +27,7 @@ use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
 use crate::node::common::extension::{Names, PeerCapabilities};
+use crate::node::common::nights::Nights;
 use crate::node::common::packet::{Packet, READS_SLICES, probe_in};
 use crate::receipt::{Material, Rolls};
 use crate::time::Time;
@@ -54,12 +56,14 @@ pub(crate) struct StateSync {
     capabilities: BTreeMap<LinkId, PeerCapabilities>,
     /// The responses to requests for leaves that are being read, at most one per link.
     pages: BTreeMap<LinkId, leaves::Page>,
+    nights: Nights,
 }
 
 impl StateSync {
     pub(super) fn new(
         config: SnapshotConfig,
         network: NetworkId,
+        own: PeerId,
         founders: Vec<PeerId>,
         hooks: Hooks,
     ) -> Self {
@@ -76,6 +80,7 @@ impl StateSync {
             directory,
             capabilities,
             pages,
+            nights: Nights::new(network, own),
         }
     }
 

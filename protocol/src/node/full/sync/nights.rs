@@ -1,12 +1,12 @@
 //! The full node's side of the [exchange of night records](crate::node::common::nights).
 
-use super::Node;
 use crate::event::{Fault, LinkId};
 use crate::identity::SignatureError;
 use crate::mesh::Lane;
 use crate::night::{Dossier, NightId, Record};
 use crate::node::common::extension::{Extension, NIGHT_RECORDS};
 use crate::node::common::nights::NightMessage;
+use crate::node::full::Node;
 use crate::time::Time;
 
 /// The work charged for checking a record's signature.
@@ -17,24 +17,24 @@ impl Node {
     /// and serves them to peers. Call it again after each block, which repeats lost requests. At
     /// most eight games are followed.
     pub fn follow_night(&mut self, now: Time, night: NightId) {
-        self.nights.follow(night, true);
+        self.sync.nights.follow(night, true);
         self.exchange_nights(now);
     }
 
     /// Returns the verified records of a night.
     pub fn night_records(&self, night: NightId) -> Option<&Dossier> {
-        self.nights.dossier(night)
+        self.sync.nights.dossier(night)
     }
 
     /// Lists the records of all games that the driver has followed. It should store them, and
     /// [add](Self::add_night_records) them after a restart.
     pub fn all_night_records(&self) -> impl Iterator<Item = &Dossier> {
-        self.nights.dossiers()
+        self.sync.nights.dossiers()
     }
 
     /// Returns a number that grows whenever that list changes.
     pub const fn night_records_version(&self) -> u64 {
-        self.nights.version()
+        self.sync.nights.version()
     }
 
     /// Adds stored records. Fails if a signature is invalid.
@@ -43,7 +43,7 @@ impl Node {
         now: Time,
         dossier: &Dossier,
     ) -> Result<(), SignatureError> {
-        self.nights.add(dossier)?;
+        self.sync.nights.add(dossier)?;
         self.exchange_nights(now);
         Ok(())
     }
@@ -64,11 +64,11 @@ impl Node {
         if let NightMessage::Ask { night, held, wants_list } = message {
             let game = self.state().game(&night.host);
             let latest = game.map(|game| NightId { started: game.started, ..night });
-            let answer = self.nights.on_ask(self.now, link, (night, held, wants_list), latest);
+            let answer = self.sync.nights.on_ask(self.now, link, (night, held, wants_list), latest);
             let answer = Extension::Night(answer).encode();
             self.charge_bytes(link, answer.len());
             self.send(link, Lane::Sync, true, answer);
-        } else if self.nights.on_records(link, message).is_err() {
+        } else if self.sync.nights.on_records(link, message).is_err() {
             self.penalise(link, Fault::BadSignature);
         }
         self.ask_for_nights();
@@ -76,14 +76,14 @@ impl Node {
 
     /// Asks every peer whose turn it is, and sends what else is due.
     pub(super) fn ask_for_nights(&mut self) {
-        if self.nights.is_following() {
+        if self.sync.nights.is_following() {
             for link in self.links_and_circuits() {
                 if self.peer_supports(link, NIGHT_RECORDS) == Some(true) {
-                    self.nights.ask(self.now, link);
+                    self.sync.nights.ask(self.now, link);
                 }
             }
         }
-        for (link, message) in self.nights.take_outbox() {
+        for (link, message) in self.sync.nights.take_outbox() {
             self.send(link, Lane::Sync, true, Extension::Night(message).encode());
         }
     }
@@ -91,7 +91,7 @@ impl Node {
     fn exchange_nights(&mut self, now: Time) {
         self.now = now;
         if self.actions.is_halted() {
-            self.nights.take_outbox();
+            self.sync.nights.take_outbox();
             return;
         }
         self.ask_for_nights();
