@@ -1,5 +1,5 @@
 //! The page's memory of its player's line bets, with which it checks the host's claims about a freed
-//! seat. It tells a [`SeatWitness`] which operations may still change a bet, also across a reload.
+//! seat. It tells a [`SeatWitness`] of each operation on a line bet, and keeps it across a reload.
 
 use alloc::vec::Vec;
 
@@ -33,18 +33,13 @@ struct Memory {
     player: PeerId,
     /// The latest table is the last.
     tables: Vec<(TableId, SeatWitness)>,
-    /// The operations that may still take effect. One that is not known to be final stays until its
-    /// round is over, as a refusal can be wrong.
-    changes: Vec<Change>,
 }
 
 /// An operation that can change a line bet.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy)]
 pub(crate) struct Change {
     table: TableId,
     round: u64,
-    /// The height of its block, once it is final.
-    height: Option<Height>,
 }
 
 impl Witnesses {
@@ -52,8 +47,7 @@ impl Witnesses {
     pub(crate) fn restore(&mut self, network: NetworkId, player: PeerId, bytes: &[u8]) {
         let stored = decode(bytes, MAX_STORED_BYTES).ok();
         let own = stored.filter(|old: &Memory| (old.network, old.player) == (network, player));
-        let (tables, changes) = Default::default();
-        self.memory = Some(own.unwrap_or(Memory { network, player, tables, changes }));
+        self.memory = Some(own.unwrap_or(Memory { network, player, tables: Vec::new() }));
     }
 
     /// Returns the witness of a table.
@@ -82,19 +76,15 @@ impl Witnesses {
         } else {
             return None;
         };
-        let memory = self.memory.as_mut()?;
-        let change = Change { table, round, height: None };
-        memory.witness(table).note_bet(round);
-        memory.changes.push(change);
+        self.memory.as_mut()?.witness(table).note_bet(round);
         self.may_differ = true;
-        Some(change)
+        Some(Change { table, round })
     }
 
     /// Notes that an operation is in the block at `height`.
     pub(crate) fn note_final(&mut self, change: Change, height: Height) {
-        let mut changes = self.memory.iter_mut().flat_map(|memory| &mut memory.changes);
-        if let Some(pending) = changes.find(|pending| **pending == change) {
-            pending.height = Some(height);
+        if let Some(memory) = &mut self.memory {
+            memory.witness(change.table).note_final(change.round, height);
         }
         self.review();
     }
@@ -113,12 +103,7 @@ impl Witnesses {
         let (Some(memory), Some((id, height, table))) = (&mut self.memory, &self.seen) else {
             return;
         };
-        memory.changes.retain(|change| {
-            let is_shown = change.height.is_some_and(|included| included <= *height);
-            change.table == *id && change.round >= table.round().0 && !is_shown
-        });
-        let is_betting = !memory.changes.is_empty();
-        memory.witness(*id).observe(table, is_betting);
+        memory.witness(*id).observe(table, *height);
         self.may_differ = true;
     }
 }

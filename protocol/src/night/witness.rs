@@ -4,10 +4,12 @@
 //! if it is certain, provided that no other device plays with the same key.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Alarm, line_of};
+use crate::block::Height;
 use crate::craps::{Player, Table};
 use crate::identity::PeerId;
 
@@ -19,6 +21,9 @@ pub struct SeatWitness {
     round: Option<u64>,
     /// The line bet at each come-out that was seen, by round; `None` if it is uncertain.
     lines: BTreeMap<u64, Option<i64>>,
+    /// The rounds of the operations that may still change a line bet, each with its block once it is
+    /// final. Any other stays until its round is over, because a refusal or a timeout can be wrong.
+    pending: Vec<(u64, Option<Height>)>,
 }
 
 impl SeatWitness {
@@ -27,13 +32,16 @@ impl SeatWitness {
 
     /// Returns a witness that has seen nothing.
     pub const fn new(player: PeerId) -> Self {
-        Self { player, round: None, lines: BTreeMap::new() }
+        Self { player, round: None, lines: BTreeMap::new(), pending: Vec::new() }
     }
 
-    /// Notes a proved state of the table. `is_betting` says whether an operation of the player
-    /// that can change a line bet is pending.
-    pub fn observe(&mut self, table: &Table, is_betting: bool) {
+    /// Notes the proved state of the table after the block at `height`.
+    pub fn observe(&mut self, table: &Table, height: Height) {
         let (round, player) = (table.round().0, Player(self.player.0));
+        self.pending.retain(|(bet_round, included)| {
+            *bet_round >= round && included.is_none_or(|included| included > height)
+        });
+        let is_betting = self.is_betting();
         let before = self.round.replace(round);
         // A restore has undone rolls, and may have undone a bet in this round.
         if before > Some(round) {
@@ -65,6 +73,19 @@ impl SeatWitness {
     /// Notes that the player submits an operation that can change the line bet in `round`.
     pub fn note_bet(&mut self, round: u64) {
         self.lines.insert(round, None);
+        self.pending.push((round, None));
+    }
+
+    /// Notes that one such operation for `round` is in the block at `height`.
+    pub fn note_final(&mut self, round: u64, height: Height) {
+        if let Some(pending) = self.pending.iter_mut().find(|pending| **pending == (round, None)) {
+            pending.1 = Some(height);
+        }
+    }
+
+    /// Whether an operation may still change the line bet, beyond the latest observed state.
+    pub const fn is_betting(&self) -> bool {
+        !self.pending.is_empty()
     }
 
     /// Returns the alarm if the host claims another `line` for this witness's player.

@@ -68,7 +68,8 @@ struct Pending {
     submission: Option<SubmissionId>,
     id: Option<CommandId>,
     done_at: Option<Height>,
-    is_bet: bool,
+    /// The round, if it is a line bet.
+    bet_round: Option<u64>,
     deadline: Time,
 }
 
@@ -103,11 +104,10 @@ impl Guest {
         if self.view.height != height {
             network.follow_night(self.machine, night);
         }
-        let is_betting = self.is_betting();
         if let Some((id, Some(table))) = &self.view.table {
             self.witness.take_if(|(witnessed, _)| witnessed != id);
             let (_, witness) = self.witness.get_or_insert_with(|| (*id, SeatWitness::new(own)));
-            witness.observe(table, is_betting);
+            witness.observe(table, self.view.height);
         }
         self.check_scores(network, night);
         let is_online = network.machines[self.machine].is_online;
@@ -124,13 +124,14 @@ impl Guest {
         let table = self.view.table.as_ref()?.1.as_ref()?;
         let is_betting = matches!(table.phase(), Phase::Betting { .. });
         let line = line_bet(table, own);
-        let is_up = is_betting && table.point().is_none() && line != 0 && self.pending.is_none();
+        let is_settled = self.pending.is_none() && !self.is_betting();
+        let is_up = is_betting && table.point().is_none() && line != 0 && is_settled;
         is_up.then_some((table.round().0, line))
     }
 
     /// Whether a line bet is under way.
     pub(super) fn is_betting(&self) -> bool {
-        self.pending.as_ref().is_some_and(|pending| pending.is_bet)
+        self.witness.as_ref().is_some_and(|(_, witness)| witness.is_betting())
     }
 
     /// Returns the round of the table that the guest sees.
@@ -181,6 +182,11 @@ impl Guest {
                 LightOutput::Action(Action::Notify(Notice::Done { id, height, .. })) => {
                     if let Some(pending) = self.pending.as_mut().filter(|own| own.id == Some(id)) {
                         pending.done_at = Some(height);
+                        if let Some((round, (_, witness))) =
+                            pending.bet_round.zip(self.witness.as_mut())
+                        {
+                            witness.note_final(round, height);
+                        }
                     }
                 }
                 LightOutput::Action(Action::Notify(Notice::Failed { id, .. })) => {
@@ -302,12 +308,12 @@ impl Guest {
     }
 
     fn submit(&mut self, network: &mut Network, operation: Operation) {
-        let mut is_bet = false;
+        let mut bet_round = None;
         if let Operation::Bet { round, bet: Bet::Pass | Bet::DontPass, .. } = operation
             && let Some((_, witness)) = &mut self.witness
         {
             witness.note_bet(round.0);
-            is_bet = true;
+            bet_round = Some(round.0);
         }
         let command = Command::Operate(operation);
         let submitted = network.call(self.machine, |process, now| match process {
@@ -316,7 +322,7 @@ impl Guest {
         });
         if let Some(Ok((submission, id))) = submitted {
             let deadline = network.now + OPERATION_TIMEOUT;
-            self.pending = Some(Pending { submission, id, done_at: None, is_bet, deadline });
+            self.pending = Some(Pending { submission, id, done_at: None, bet_round, deadline });
         }
     }
 }

@@ -1,6 +1,7 @@
 //! What a guest sees if the host signs something untrue.
 
 use super::*;
+use crate::block::Height;
 use crate::craps::Moment;
 
 /// Returns the host's next record, after `edit`.
@@ -216,7 +217,8 @@ fn extreme_records_are_audited_without_a_panic() {
 /// Pass in round 2, loses her seat, and is back in round 5.
 fn objections(roll: u64, line: i64, edit: fn(&mut Record)) -> Vec<Alarm> {
     let (mut world, mut witness) = (World::started(), SeatWitness::new(peer(ANNA)));
-    let mut observe = |world: &World| witness.observe(world.chain.table.as_ref().unwrap(), false);
+    let mut observe =
+        |world: &World| witness.observe(world.chain.table.as_ref().unwrap(), Height(0));
     observe(&world);
     world.play(&[BEN, CLEO]);
     world.bet(ANNA, Bet::Pass, 10);
@@ -258,23 +260,40 @@ fn witness_objects_only_if_it_is_certain() {
     taken_down.stand(anna, Moment::default()).unwrap();
     let freed = taken_down.clone();
     taken_down.sit(anna).unwrap();
-    let cases: [(&[(&Table, bool)], _); 7] = [
-        (&[(&seated, false)], Some(0)),
-        (&[(&betting, false), (&freed, false)], Some(10)),
-        (&[(&betting, false), (&taken_down, false)], None),
-        (&[(&seated, true), (&freed, false)], None),
-        (&[(&betting, false), (&first, false)], None),
-        (&[(&freed, false)], None),
+    let cases: [(&[&Table], _); 6] = [
+        (&[&seated], Some(0)),
+        (&[&betting, &freed], Some(10)),
+        (&[&betting, &taken_down], None),
+        (&[&betting, &first], None),
+        (&[&freed], None),
         (&[], None),
     ];
     for (index, (states, seen)) in cases.into_iter().enumerate() {
         let mut witness = SeatWitness::new(peer(ANNA));
-        witness.observe(&first, false);
-        states.iter().for_each(|(table, is_betting)| witness.observe(table, *is_betting));
+        witness.observe(&first, Height(0));
+        states.iter().for_each(|table| witness.observe(table, Height(0)));
         let expected = seen.map(|seen| Alarm::WrongSeat { roll: 2, signed: 5, seen });
         assert_eq!(witness.objection(peer(ANNA), 2, 5), expected, "case {index}");
         assert_eq!(witness.objection(peer(BEN), 2, 5), None);
         witness.note_bet(2);
         assert_eq!(witness.objection(peer(ANNA), 2, 5), None);
     }
+}
+
+#[test]
+fn witness_is_unsure_until_it_has_seen_the_block_of_every_bet() {
+    let mut world = World::started();
+    world.play(&[ANNA]);
+    world.bet(ANNA, Bet::Pass, 10);
+    let table = world.chain.table.unwrap();
+    let mut witness = SeatWitness::new(peer(ANNA));
+    let mut objects = |bets: usize, finals: &[u64], height| {
+        (0..bets).for_each(|_| witness.note_bet(2));
+        finals.iter().for_each(|height| witness.note_final(2, Height(*height)));
+        witness.observe(&table, Height(height));
+        witness.objection(peer(ANNA), 2, 5).is_some()
+    };
+    assert!(!objects(2, &[7], 7), "the second bet has no outcome, and may be in a later block");
+    assert!(!objects(0, &[9], 8));
+    assert!(objects(0, &[], 9));
 }
