@@ -75,6 +75,8 @@ impl Director {
     pub fn add_roll(&mut self, scene: &Scene, roll: &Roll) {
         let Some((recording, tournament)) = self.being_scored() else { return };
         if may_rule(recording.as_deref(), tournament) {
+            // A restore can undo a player's joining, and with it the seat that was freed.
+            tournament.retain_freed_seats(|key| scene.may_compete(key));
             for key in roll.turns.keys() {
                 tournament.set_excluded(key, !scene.may_compete(key));
             }

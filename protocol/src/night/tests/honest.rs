@@ -220,6 +220,21 @@ fn restore_drops_a_seat_that_was_freed_while_the_scores_lagged() {
 }
 
 #[test]
+fn restore_to_before_a_player_joined_drops_the_freed_seat() {
+    let mut world = World::started();
+    let mut first = world.chain.clone();
+    first.members.remove(&ANNA);
+    world.bet(BEN, Bet::Pass, 10);
+    world.bet(ANNA, Bet::Pass, 10);
+    assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(key(ANNA))]);
+    world.chain = first;
+    world.restart();
+    world.play(&[BEN, CLEO]);
+    assert_eq!(world.dossier().latest().rulings.to_vec(), []);
+    assert_eq!(world.report().check.alarms, []);
+}
+
+#[test]
 fn restore_that_reopens_a_table_which_had_rolled_on_is_no_conflict() {
     let mut world = World::started();
     for _ in 0..7 {

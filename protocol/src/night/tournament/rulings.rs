@@ -85,6 +85,11 @@ impl Tournament {
         seat.map_or(0, |seat| seat.line)
     }
 
+    /// Drops the freed seats of rolls that are not scored yet, unless their player `competes`.
+    pub(in crate::night) fn retain_freed_seats(&mut self, competes: impl Fn(&str) -> bool) {
+        self.freed.retain(|seat| Some(seat.roll) < self.next_roll || competes(&seat.player));
+    }
+
     pub(in crate::night) fn has_freed_seat_after(&self, roll: u64) -> bool {
         self.freed.iter().any(|seat| seat.roll > roll)
     }
