@@ -26,7 +26,7 @@ const REST_TIMEOUT: Duration = Duration::from_secs(7);
 /// The further time that pages get after a start of the host.
 const RESTART_GRACE: Duration = Duration::from_secs(10);
 
-/// What has really happened tonight.
+/// The events of the night as the simulator has caused or seen them, independent of any record.
 #[derive(Default)]
 pub(super) struct Facts {
     pub(super) night: Option<(NightId, TableId)>,
@@ -79,7 +79,7 @@ impl Game {
         Ok(())
     }
 
-    /// Requires that no come-out is thrown while over half of the entrants are offline.
+    /// Requires that a fair tournament throws no come-out while over half of the entrants are offline.
     pub(super) fn check_pace(&mut self) -> Result<(), Violation> {
         let now = self.network.now;
         let host =
@@ -111,7 +111,7 @@ impl Game {
         // A host who ends the night wants the rest to be played.
         let is_ending = table.is_last_hand() || table.is_closing() || tournament.is_over();
         let is_blocked = self.host.as_ref().is_some_and(|host| host.is_blocked(now));
-        let is_deserted = 2 * offline > entrants && !is_ending && !is_blocked;
+        let is_deserted = tournament.is_fair && 2 * offline > entrants && !is_ending && !is_blocked;
         self.facts.linked_at.extend(linked.into_iter().map(|key| (key, now)));
         self.facts.come_out = is_open.then_some(round);
         self.facts.deserted_at = is_deserted.then(|| self.facts.deserted_at.unwrap_or(now));

@@ -102,15 +102,7 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     anna.catches_up_with(&host).await;
     play_come_out(&anna, 10).await;
     idle.process.kill().await.unwrap();
-    // With two of three offline, only the host can let Anna play on.
-    host.prints("play rests: over half of the players are offline").await;
-    let knows_of_rest = |game: &GameView| {
-        let has_hold = game.plan.as_ref().is_some_and(|plan| plan.hold.is_some());
-        game.paused && has_hold && game.score_check.is_some()
-    };
-    game_when(&anna, &own, knows_of_rest).await;
-    assert!(fails(&anna.home, &["break", "--end"]).await.contains("when the host resumes"));
-    host.runs(&["game", "resume"]).await;
+    host.prints("over half of the players are offline, and miss their stakes").await;
     until("only Anna is seated", async || {
         (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
     })
@@ -140,6 +132,47 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     let stored = answer(&host.home, &["--json", "standings", "--night", "1"]).await;
     let stored: Value = serde_json::from_str(&stored).unwrap();
     assert_eq!(scored(&stored["tonight"]), expected);
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn only_the_host_lets_one_guest_of_three_play_on_in_a_fair_tournament() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--fair"));
+    let (link, own) = (host.link().await, host.key().await);
+    let [anna, mut ben, mut cleo] =
+        ["anna", "ben", "cleo"].map(|name| Terminal::join(directory, name, &link, &["--light"]));
+    for guest in [&anna, &ben, &cleo] {
+        guest.prints("your name is").await;
+        guest.runs(&["sit", "1"]).await;
+    }
+    host.runs(&["game", "start"]).await;
+    // Freeing a seat before the first roll would leave two entrants, of whom one is present.
+    for guest in [&ben, &cleo] {
+        guest.catches_up_with(&host).await;
+        guest.runs(&["bet", "pass", "10"]).await;
+        guest.runs(&["ready"]).await;
+    }
+    anna.catches_up_with(&host).await;
+    anna.runs(&["bet", "pass", "10"]).await;
+    anna.runs(&["roll"]).await;
+    for guest in [&mut ben, &mut cleo] {
+        guest.process.kill().await.unwrap();
+    }
+    host.prints("play rests: over half of the players are offline").await;
+    let knows_of_rest = |game: &GameView| {
+        let has_hold = game.plan.as_ref().is_some_and(|plan| plan.hold.is_some());
+        game.paused && has_hold && game.score_check.is_some()
+    };
+    game_when(&anna, &own, knows_of_rest).await;
+    assert!(fails(&anna.home, &["break", "--end"]).await.contains("when the host resumes"));
+    host.runs(&["game", "resume"]).await;
+    until("only Anna is left", async || {
+        let seats = host.client.table(1).await.ok()?.seats;
+        (seats.iter().filter(|seat| !seat.leaving).count() == 1).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -23,11 +23,12 @@ impl Director {
                 }
             }
             Input::PlayRequested(player) => {
+                let is_fair = self.is_fair();
                 let tonight = &mut self.tonight;
                 if let Some(hold) = &tonight.hold
                     && table.is_some_and(|table| table.seated(&player).is_some())
-                    // One guest must not play a tournament while the others are offline.
-                    && (hold.kind == HoldKind::Break || tonight.results.tournament.is_none())
+                    // One guest must not play a fair tournament while the others are offline.
+                    && (hold.kind == HoldKind::Break || !is_fair)
                 {
                     tonight.is_hold_over = true;
                     if hold.kind == HoldKind::Rest {

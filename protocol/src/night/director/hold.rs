@@ -24,9 +24,10 @@ impl Director {
     pub(super) fn follow_hold(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
         let now_ms = scene.now_ms;
         let is_deserted = match self.tournament() {
-            Some(scores) => tournament::is_majority_offline(scores, scene, table),
+            Some(scores) => tournament::needs_rest(scores, scene, table),
             None => self.is_deserted(table),
         };
+        let is_fair = self.is_fair();
         let tonight = &mut self.tonight;
         tonight.is_rest_waived &= is_deserted;
         // A host who calls the last hand wants the night to end.
@@ -48,12 +49,22 @@ impl Director {
         tonight.is_rest_waived |= is_rest && has_expired;
         tonight.is_hold_over |= has_expired || (is_rest && !may_rest);
         // Resuming first would give the remaining guest a roll.
-        let must_rest = may_rest && !tonight.is_rest_waived && tonight.results.tournament.is_some();
+        let must_rest = may_rest && !tonight.is_rest_waived && is_fair;
         if tonight.is_hold_over && must_rest {
             tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
             tonight.is_hold_over = false;
         }
         tonight.is_hold_over.then_some(Action::Resume)
+    }
+
+    /// Whether a tournament goes on although over half of its players are offline, which the host
+    /// should be told. With the fair terms, it does so only if the host has resumed it.
+    pub fn plays_without_majority(&self, scene: &Scene) -> bool {
+        let Some((scores, table)) = self.tournament().zip(scene.table.as_ref()) else {
+            return false;
+        };
+        let goes_on = !table.is_paused && !scores.is_over() && self.tonight.hold.is_none();
+        goes_on && tournament::is_majority_offline(scores, scene, table)
     }
 
     /// Whether people have bets up, all of them are away, and no program waits for rolls.

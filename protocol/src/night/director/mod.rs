@@ -234,7 +234,7 @@ impl Director {
             actions = [self.follow_contest(scene, table), actions].concat();
         }
         let is_running = scene.table.is_some() && self.lobby() != Lobby::Waiting;
-        let wants_approval = is_running && self.tournament().is_some_and(|own| own.is_fair);
+        let wants_approval = is_running && self.is_fair();
         actions.extend(self.approval.follow(scene, wants_approval));
         self.revise();
         let plan = self.plan(scene);
@@ -351,6 +351,11 @@ impl Director {
         (seat.is_page == Some(false) || !self.pages.contains(key)) && !self.bots.contains(key)
     }
 
+    /// Whether the latest night is a tournament with the fair terms.
+    fn is_fair(&self) -> bool {
+        self.tournament().is_some_and(|tournament| tournament.is_fair)
+    }
+
     fn observe(&mut self, scene: &Scene) {
         if scene.started_ms != self.tonight.results.started_ms {
             self.begin_night(scene);
@@ -460,7 +465,7 @@ impl Director {
             }
             // The table is about to rest, and their seats can wait for them.
             let keeps_seats = tournament::is_everybody_offline(scene, table)
-                || tournament::is_majority_offline(scores, scene, table)
+                || tournament::needs_rest(scores, scene, table)
                     && !*is_rest_waived
                     && !table.is_last_hand;
             return [payments, unseating.follow(scores, scene, table, keeps_seats)].concat();

@@ -37,18 +37,19 @@ pub struct Presence {
 }
 
 impl Presence {
-    /// Continues after a start of the host's program. A tournament that was resting goes on only
-    /// once its players are back, and not merely because they have time to reconnect.
+    /// Continues after a start of the host's program. A fair tournament that was resting goes on
+    /// only once its players are back, and not merely because they have time to reconnect.
     pub fn of(director: &Director, now: Time) -> Self {
         let is_resting =
             director.tonight.hold.as_ref().is_some_and(|own| own.kind == HoldKind::Rest);
         let mut expected = director.pages.clone();
-        let Some(tournament) = director.tournament().filter(|own| is_resting && !own.has_ended)
-        else {
-            return Self::new(&expected, now);
-        };
-        expected.extend(tournament.scores.keys().cloned());
-        Self { awaited: expected.clone(), ..Self::new(&expected, now) }
+        match director.tournament() {
+            Some(tournament) if is_resting && tournament.is_fair && !tournament.has_ended => {
+                expected.extend(tournament.scores.keys().cloned());
+                Self { awaited: expected.clone(), ..Self::new(&expected, now) }
+            }
+            Some(_) | None => Self::new(&expected, now),
+        }
     }
 
     /// Expects the `pages` that were seated before this start.

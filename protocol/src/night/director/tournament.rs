@@ -98,14 +98,20 @@ impl Approval {
     }
 }
 
-/// Whether over half of the people who compete are offline, or all who are seated.
+/// Whether the table should rest. Programs for the usual terms rely on it going on for one player.
+pub(super) fn needs_rest(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
+    is_everybody_offline(scene, table)
+        || tournament.is_fair && is_majority_offline(tournament, scene, table)
+}
+
+/// Whether over half of the people who compete are offline.
 pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
     let entered = tournament.scores.keys().filter(|key| !scene.bots.contains(*key));
     let mut entrants = BTreeSet::from_iter(entered.chain(people(scene, table)));
     // Strangers must not be able to stop the table, or to keep it going.
     entrants.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
     let offline = entrants.iter().filter(|key| scene.offline.contains(**key)).count();
-    2 * offline > entrants.len() || is_everybody_offline(scene, table)
+    2 * offline > entrants.len()
 }
 
 /// Whether people are seated, and none of them is connected.

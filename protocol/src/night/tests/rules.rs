@@ -60,8 +60,21 @@ fn seat_of_a_stranger_is_freed_without_a_ruling() {
 }
 
 #[test]
-fn table_rests_while_most_entrants_are_offline() {
+fn usual_terms_go_on_for_one_player_and_rest_without_any() {
     let mut world = World::started();
+    world.play(&ALL);
+    world.set_offline(&[ANNA]);
+    assert!(!world.director.plays_without_majority(&world.scene()));
+    assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Unseat(key(BEN))]);
+    assert!(world.director.plays_without_majority(&world.scene()));
+    assert_eq!(world.set_offline(&ALL), [Action::Pause]);
+    assert!(!world.director.plays_without_majority(&world.scene()));
+    assert_eq!(world.send(Input::PlayRequested(key(CLEO))), [Action::Resume]);
+}
+
+#[test]
+fn fair_tournament_rests_while_most_entrants_are_offline() {
+    let mut world = fair();
     world.play(&ALL);
     assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(key(ANNA))]);
     world.bet(STRANGER, Bet::Pass, 10);
@@ -73,7 +86,7 @@ fn table_rests_while_most_entrants_are_offline() {
 
 #[test]
 fn host_can_end_a_rest_which_frees_the_seats() {
-    let mut world = World::started();
+    let mut world = fair();
     world.play(&ALL);
     assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
     world.chain.is_paused = false;
@@ -85,7 +98,7 @@ fn host_can_end_a_rest_which_frees_the_seats() {
 
 #[test]
 fn end_of_a_break_gives_the_remaining_guest_no_roll() {
-    let mut world = World::started();
+    let mut world = fair();
     world.play(&ALL);
     assert_eq!(world.send(Input::BreakRequested(key(CLEO))), [Action::Pause]);
     world.set_offline(&[ANNA, BEN]);

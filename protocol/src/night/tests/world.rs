@@ -246,7 +246,7 @@ impl World {
         audit
     }
 
-    fn scene(&self) -> Scene {
+    pub(super) fn scene(&self) -> Scene {
         let Chain { table, is_paused, members, banned, .. } = &self.chain;
         let table = table.as_ref().map(|table| director::Table {
             is_paused: *is_paused,

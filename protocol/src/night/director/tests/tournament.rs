@@ -72,8 +72,9 @@ fn table_rests_while_only_bots_are_connected() {
 }
 
 #[test]
-fn restart_does_not_end_a_rest() {
+fn restart_does_not_end_the_rest_of_a_fair_tournament() {
     let mut night = Night::tournament();
+    night.play(1).is_fair = true;
     assert_eq!(night.lose_links(&["anna", "ben"]), [Action::Pause]);
     night.restart();
     let mut presence = Presence::of(&night.director, Time::ZERO);

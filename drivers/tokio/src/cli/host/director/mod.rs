@@ -95,6 +95,8 @@ pub(super) struct Driver<'a> {
     started_at: Instant,
     received: Tracker,
     is_lobby_logged: bool,
+    /// Whether the host knows that the tournament goes on without most of its players.
+    is_absence_told: bool,
     top_ups: TopUpGuard,
 }
 
@@ -165,6 +167,7 @@ impl<'a> Driver<'a> {
             close_due_at: None,
             received: Tracker::default(),
             is_lobby_logged: false,
+            is_absence_told: false,
             top_ups: TopUpGuard::default(),
         };
         if driver.rematch.host.approve || driver.rematch.host.no_approve {
@@ -307,6 +310,7 @@ impl<'a> Driver<'a> {
             (true, false) => tracing::info!("the night has left the lobby"),
             (false, false) | (true, true) => {}
         }
+        self.warn_of_absence(&scene);
         self.humans.set_tournament(state.plan.tournament.clone());
         let has_equal_chips = state.plan.equal_chips.is_some();
         let count = self.director.settings().bots;
@@ -318,6 +322,19 @@ impl<'a> Driver<'a> {
             self.perform(action).await;
         }
         Ok(())
+    }
+
+    fn warn_of_absence(&mut self, scene: &Scene) {
+        let is_absent = self.director.plays_without_majority(scene);
+        let is_fair = self.director.tournament().is_some_and(|tournament| tournament.is_fair);
+        // A host who has resumed a fair tournament knows already.
+        if is_absent && !self.is_absence_told && !is_fair {
+            aside(
+                "warning: over half of the players are offline, and miss their stakes. To wait for \
+                 them, type: pause. With --fair, a tournament waits by itself",
+            );
+        }
+        self.is_absence_told = is_absent;
     }
 
     /// Returns the state for the API. `scene` is that of the latest step.

@@ -8,7 +8,7 @@ use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use super::link::Link;
-use super::plan::{LOBBY, TOURNAMENT_REST, hold};
+use super::plan::{LOBBY, TOURNAMENT_REST, hold, is_tournament_resting};
 use super::{scores, tournament};
 use crate::cli::output::grouped;
 use crate::cli::output::words::short;
@@ -164,7 +164,7 @@ pub(crate) fn describe_hold(game: &GameView, hold: &Hold) -> String {
     match (hold.kind, hold.by.as_ref().and_then(|key| label(game, key))) {
         (HoldKind::Break, Some(player)) => format!("{player} has called a break"),
         (HoldKind::Break, None) => "a player has called a break".into(),
-        (HoldKind::Rest, _) if game.tournament().is_some() => TOURNAMENT_REST.into(),
+        (HoldKind::Rest, _) if is_tournament_resting(game) => TOURNAMENT_REST.into(),
         (HoldKind::Rest, _) => "play rests: everybody with bets is away".into(),
     }
 }

@@ -129,7 +129,9 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
         (true, true) => bail!(refusal(CauseCode::PAUSED, "the table is already paused")),
         (false, false) => bail!(refusal(CauseCode::NO_BREAK, "there is no break")),
         (false, true) if are_breaks_off(&game) => bail!(refusal(CauseCode::BREAKS_OFF, NO_BREAKS)),
-        (true, false) if ignores_back(&game) => bail!(refusal(CauseCode::PAUSED, TOURNAMENT_REST)),
+        (true, false) if is_tournament_resting(&game) => {
+            bail!(refusal(CauseCode::PAUSED, TOURNAMENT_REST))
+        }
         (true, false) | (false, true) => {}
     }
     client
@@ -171,14 +173,10 @@ pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
     game.plan.as_ref()?.hold.as_ref().filter(|_| game.paused)
 }
 
-/// Whether a tournament rests because over half of its players are offline.
+/// Whether a fair tournament rests for players who are offline. No guest can end that.
 pub(crate) fn is_tournament_resting(game: &GameView) -> bool {
-    game.tournament().is_some() && hold(game).is_some_and(|hold| hold.kind == HoldKind::Rest)
-}
-
-/// Whether no player can end the pause. A host of release 0.7.0, which signs no record, lets them.
-pub(crate) fn ignores_back(game: &GameView) -> bool {
-    is_tournament_resting(game) && game.score_check.is_some()
+    game.tournament().is_some_and(|tournament| tournament.is_fair)
+        && hold(game).is_some_and(|hold| hold.kind == HoldKind::Rest)
 }
 
 /// Whether the host's program would ignore a request for a break.

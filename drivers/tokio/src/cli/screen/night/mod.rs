@@ -253,7 +253,7 @@ impl Screen {
             }
             ('B', Some(game)) if game.is_in_lobby() => plan::LOBBY,
             ('B', Some(game)) if !game.paused && plan::are_breaks_off(game) => plan::NO_BREAKS,
-            ('B', Some(game)) if plan::ignores_back(game) => plan::TOURNAMENT_REST,
+            ('B', Some(game)) if plan::is_tournament_resting(game) => plan::TOURNAMENT_REST,
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",
             ('B', Some(game)) => return Some(self.say(if game.paused { BACK } else { BREAK })),
             (_, Some(_)) if is_owner => "you host this game: press H to approve re-buys",
