@@ -9,8 +9,8 @@ use std::io::ErrorKind;
 use bitcraps_api::user_file::{self, FileError};
 use bitcraps_api::{hex, unhex};
 use bitcraps_protocol::night::{Check, Dossier, NightId, Report, Tournament};
-use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
 
 const HEADER: &str = "bitcraps night-records 1";
@@ -51,6 +51,21 @@ pub fn load(data_dir: &DataDir) -> Result<Vec<StoredNight>, FileError> {
     let mut nights = decode(&bytes);
     nights.retain(|night| night.dossier.verify(network).is_ok());
     Ok(combine(nights))
+}
+
+/// Adds records to the file of a node that is not running. Returns whether any was new.
+pub fn add(data_dir: &DataDir, dossiers: Vec<Dossier>) -> Result<bool, DataDirError> {
+    let network = data_dir.genesis()?.network();
+    // A node also replaces a file that it cannot read.
+    let stored = load(data_dir).unwrap_or_default();
+    let valid = dossiers.into_iter().filter(|dossier| dossier.verify(network).is_ok());
+    let added = valid.map(|dossier| StoredNight { dossier, report: None });
+    let nights = combine(stored.iter().cloned().chain(added).collect());
+    let is_new = nights != stored;
+    if is_new {
+        data_dir.write(NIGHT_RECORDS, encode(nights).as_bytes())?;
+    }
+    Ok(is_new)
 }
 
 /// Encodes the file, newest first, because a backup takes only as many lines as fit.

@@ -36,6 +36,12 @@ impl Handle {
         self.call_records([RecordCall::Publish(Box::new(record))]);
     }
 
+    /// Has the node fetch the records of a game, up to its latest `night`.
+    #[doc(hidden)]
+    pub fn follow_night(&self, night: NightId) {
+        self.call_records([RecordCall::Follow(night)]);
+    }
+
     /// Keeps a backup from being started by a night that begins, until the guard is dropped. The
     /// caller stores the night's terms meanwhile.
     #[doc(hidden)]

@@ -1,6 +1,7 @@
 //! The guests' check of a tournament's scores, and its result on disk, with real processes.
 
 use std::path::Path;
+use std::process::Stdio;
 
 use bitcraps_host::api::{GameView, OperationRequest, night_records};
 use bitcraps_protocol::craps::Dice;
@@ -8,8 +9,9 @@ use bitcraps_protocol::night::NightProof;
 use bitcraps_protocol::receipt::Receipt;
 use bitcraps_tokio::data_dir::DataDir;
 use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt as _;
 
-use crate::cli::{answer, json, run, text};
+use crate::cli::{answer, command, json, run, text};
 use crate::cluster::{free_place, until};
 use crate::contest::{arguments, game_when, start};
 use crate::night::Terminal;
@@ -198,6 +200,39 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     std::fs::remove_file(records).unwrap();
     assert!(host.join("nights").exists());
     assert_eq!(first_night("no record of night 1").await, json!([null, null]));
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn restore_from_a_friend_who_then_leaves_has_the_scores_of_earlier_nights() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let mut night = Night::open(directory, &["--light"]).await;
+    let place = free_place();
+    let mut ben = Terminal::start(
+        directory,
+        "ben",
+        &["join", &night.link, "--name", "ben", "--listen", &place],
+    );
+    ben.prints("your name is").await;
+    night.play(&STAKES).await;
+    let score = night.final_score(&ben).await;
+    night.final_score(&night.host).await;
+    night.host.runs(&["game", "again"]).await;
+    game_when(&ben, &night.own, GameView::is_in_lobby).await;
+    stop(&mut night.host).await;
+
+    let home = directory.join("new");
+    let phrase = json(&night.host.home, &["key", "export"]).await["phrase"].take();
+    let mut import = command(&home, &["key", "import"]);
+    import.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut import = import.spawn().unwrap();
+    import.stdin.take().unwrap().write_all(phrase.as_str().unwrap().as_bytes()).await.unwrap();
+    assert!(import.wait().await.unwrap().success());
+    answer(&home, &["game", "restore", "--link", &night.link, "--peers", &place]).await;
+    stop(&mut ben).await;
+    let first = &json(&home, &["standings", "--night", "1"]).await["tonight"]["players"][0];
+    assert_eq!(json!([first["place"], first["score"]]), json!([1, score]));
 }
 
 #[tokio::test]

@@ -16,6 +16,7 @@ use bitcraps_host::{Handle, Host, Identity, Options, journal};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::night::{Dossier, NightId};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::config::{Overrides, Settings};
@@ -36,24 +37,35 @@ use crate::cli::shell;
 /// The number of friends that one restore asks. Each needs a copy of the chain.
 const MAX_FRIENDS: usize = 8;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The time without a block after which a connected friend is taken to have no more.
+/// The time without a block or a record after which a connected friend is taken to have no more.
 const QUIET_TIME: Duration = Duration::from_secs(8);
 /// The time limit of a download, before any block has extended it.
 const BASE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The extension for each block. It is too short for a friend who drags the download out.
 const TIME_PER_BLOCK: Duration = Duration::from_millis(50);
 
+/// The part of a download that a [`RestoreSource`] does not take.
+#[derive(Default)]
+pub(super) struct Fetched {
+    /// The records of tournaments, from all friends.
+    pub(super) records: Vec<Dossier>,
+    pub(super) warnings: Vec<String>,
+}
+
 /// A friend's chain.
 struct Download {
     node: DataDir,
     genesis: Genesis,
     last: Header,
+    records: Vec<Dossier>,
 }
 
 /// Decides when a download ends. It counts polls, so that a pause of this process ends none.
 #[derive(Default)]
 struct Progress {
     height: Height,
+    /// The version of the node's night records.
+    records: u64,
     elapsed: Duration,
     quiet: Duration,
 }
@@ -65,13 +77,13 @@ enum End {
     TimedOut,
 }
 
-/// Adds the best chain of the nodes at `addresses` to `source`, and returns the warnings.
+/// Adds the best chain of the nodes at `addresses` to `source`.
 pub(super) async fn fetch(
     source: &mut RestoreSource,
     link: &RoutedTicket,
     addresses: Vec<String>,
     keypair: &Keypair,
-) -> anyhow::Result<Vec<String>> {
+) -> anyhow::Result<Fetched> {
     let addresses = checked(source, addresses)?;
     aside(&format!("fetching the game from {}", plain(&addresses.join(", "))));
     let began = now();
@@ -79,11 +91,11 @@ pub(super) async fn fetch(
         download(source.workspace(&format!("friend-{index}"))?, link, address, keypair.peer()).await
     });
     let mut chains = Vec::new();
-    let mut warnings = Vec::new();
+    let (mut records, mut warnings) = (Vec::new(), Vec::new());
     for (address, result) in addresses.iter().zip(join_all(downloads).await) {
         let name = plain(address);
         match result? {
-            Ok((chain, end)) => {
+            Ok((mut chain, end)) => {
                 let height = grouped(chain.last.height.0);
                 let time = (shell::notation().time)(chain.last.time);
                 aside(&format!("{name} has sent the game up to block {height} of {time}"));
@@ -92,6 +104,7 @@ pub(super) async fn fetch(
                         "{name} did not finish in time; repeat this command before you start"
                     ));
                 }
+                records.append(&mut chain.records);
                 chains.push(chain);
             }
             Err(cause) => warnings.push(format!("{name} did not return the game: {cause}")),
@@ -120,7 +133,7 @@ pub(super) async fn fetch(
          start"
             .into(),
     );
-    Ok(warnings)
+    Ok(Fetched { records, warnings })
 }
 
 /// Orders chains by their `last` block and their number of stored `blocks`. An abandoned branch may
@@ -172,13 +185,23 @@ async fn download(
     handle.mute_diagnostics();
     let _tcp = Tcp::start(handle.links(), TcpConfig { peers, ..TcpConfig::default() })?;
     let followed = follow(&handle, host).await;
+    let records = night_records(&handle).await;
     handle.shut_down();
     let exit = spawn_blocking(|| running.join()).await?;
     if handle.halted().is_some() {
         return Ok(Err("its blocks contradict each other, or need a later release".into()));
     }
     Stopped::check(exit)?;
-    Ok(followed?.map(|(last, end)| (Download { node, genesis, last }, end)).map_err(Into::into))
+    Ok(followed?
+        .map(|(last, end)| (Download { node, genesis, last, records }, end))
+        .map_err(Into::into))
+}
+
+/// Returns the records that a node holds; none if it has stopped.
+async fn night_records(handle: &Handle) -> Vec<Dossier> {
+    let (sender, receiver) = oneshot::channel();
+    handle.query(move |node| drop(sender.send(node.all_night_records().cloned().collect())));
+    receiver.await.unwrap_or_default()
 }
 
 /// Waits for the end of a download, and returns its last block.
@@ -191,12 +214,18 @@ async fn follow(
         sleep(POLL_INTERVAL).await;
         let (sender, receiver) = oneshot::channel();
         handle.query(move |node| {
-            let takes_part = node.state().game(&host).is_some()
-                || node.validator_endpoints().contains_key(&host);
+            let night =
+                node.state().game(&host).map(|game| NightId { host, started: game.started });
+            let takes_part = night.is_some() || node.validator_endpoints().contains_key(&host);
+            let records = node.night_records_version();
             // The restore may have been cancelled.
-            let _ = sender.send((*node.header(), node.status().peers, takes_part));
+            let _ = sender.send((*node.header(), node.status().peers, takes_part, night, records));
         });
-        let (last, peers, takes_part) = receiver.await?;
+        let (last, peers, takes_part, night, records) = receiver.await?;
+        if let Some(night) = night {
+            handle.follow_night(night);
+        }
+        progress.note_records(records);
         ensure!(
             peers.iter().all(|it| it.peer != host),
             Unsafe(
@@ -217,6 +246,13 @@ async fn follow(
 }
 
 impl Progress {
+    /// Earlier nights arrive one at a time, possibly after the last block.
+    fn note_records(&mut self, version: u64) {
+        if std::mem::replace(&mut self.records, version) != version {
+            self.quiet = Duration::ZERO;
+        }
+    }
+
     fn poll(&mut self, height: Height, is_connected: bool) -> Option<End> {
         let is_quiet = is_connected && height == self.height && height > Height(0);
         self.quiet = if is_quiet { self.quiet + POLL_INTERVAL } else { Duration::ZERO };

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use bitcraps_host::Identity;
+use bitcraps_host::api::night_records;
 use bitcraps_host::backup::{self, Target};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
@@ -12,6 +13,7 @@ use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::unix_seconds;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::data_dir::layout::NIGHT_RECORDS;
 use bitcraps_tokio::ticket::RoutedTicket;
 use serde::Serialize;
 
@@ -66,16 +68,20 @@ pub(crate) async fn run(
     let target = advice::open(config, place.filter(|place| !Path::new(place).is_file()))?;
     let link = link.as_deref().map(str::parse::<RoutedTicket>).transpose();
     let link = link.map_err(|error| Usage(format!("the link {error}")))?;
-    let mut warnings = Vec::new();
+    let mut fetched = friends::Fetched::default();
     if let Some(link) = link.as_ref().filter(|_| !peers.is_empty()) {
         advice::consult(config, |guide| guide.check_host(link, keypair.peer()))?;
-        warnings = friends::fetch(&mut source, link, peers, &keypair).await?;
+        fetched = friends::fetch(&mut source, link, peers, &keypair).await?;
     }
     let (target, link) = (target.as_deref(), link.as_ref());
     let request = Request { target, source: Some(&source), link, take_back, set_aside, dry_run };
     let was_moved = data_dir.moved_marker().exists();
     let mut report = advice::consult(config, |guide| guide.restore(&keypair, request))?;
-    report.warnings.extend(warnings.into_iter().map(Into::into));
+    // The friend may be gone by the time that `host` starts.
+    if !dry_run && !fetched.records.is_empty() && night_records::add(&data_dir, fetched.records)? {
+        report.restored.files.push(NIGHT_RECORDS.into());
+    }
+    report.warnings.extend(fetched.warnings.into_iter().map(Into::into));
     advice::warn(&report.warnings);
     let mut view = View::of(&report, &data_dir, dry_run);
     view.changed |= was_moved != data_dir.moved_marker().exists();
