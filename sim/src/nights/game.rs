@@ -239,6 +239,7 @@ impl Game {
         self.orders.extend(waiting.map(|player| GameOperation::Admit { player }.into()));
         let latest = host.director.results().next_back();
         let is_blank = latest.is_none_or(|own| own.started_ms != game.started.as_millis());
+        let is_first_step = host.began_at.is_none();
         let Some(scene) = host.read(&self.network, &self.plan, self.liar.is_none()) else { return };
         let (night, table) =
             (NightId { host: own, started: BlockTime(scene.started_ms) }, game.table);
@@ -254,11 +255,15 @@ impl Game {
         // An older state takes a later rest for the host's own pause, which the host then ends.
         let actions = host.director.handle(&scene, input).unwrap_or_else(|_| vec![Action::Resume]);
         let has_tournament = host.director.tournament().is_some();
+        // A backup can be from after a loss of the state, and before a guest had returned the record.
+        let resumes_loss = is_first_step
+            && self.facts.has_lost_state
+            && host.director.plan(&scene).first_round > Some(1);
         let json = serde_json::to_string(&host.director).expect("a director is JSON");
         let has_changed = self.stored.as_ref() != Some(&json);
         self.stored = Some(json);
         self.note_step(&scene, &actions);
-        if is_blank && self.facts.is_restored {
+        if is_blank && self.facts.is_restored || resumes_loss {
             self.note_lost_state();
         }
         if !has_tournament && self.facts.may_be_lost && scene.table.is_some() {
