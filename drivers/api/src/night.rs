@@ -50,7 +50,9 @@ impl GameView {
         if self.started_ms != results.started_ms {
             return;
         }
-        if let Some(closed) = results.closed.as_ref().filter(|_| self.round.is_none()) {
+        if self.round.is_none()
+            && let Some(closed) = &results.closed
+        {
             self.tonight.players.retain_mut(|row| {
                 closed.get(&row.player.peer).map(|bought_in| row.bought_in = *bought_in).is_some()
             });

@@ -26,8 +26,8 @@ pub(crate) enum Call {
     Progress(Tournament),
     /// A player's figures.
     Position(Tournament, Seat),
-    /// What a player needs from the last come-out, with the largest line bet that the table and the
-    /// balance allow, and whether the table has Don't pass.
+    /// The bet that a player needs on the last come-out, given the largest line bet that the table and
+    /// the balance allow, and whether the table has Don't pass.
     Chase(Tournament, Seat, u64, bool),
     /// The places of a period's players, who are sorted by net winnings, with the night's
     /// tournament and its contenders.

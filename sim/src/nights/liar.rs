@@ -21,7 +21,7 @@ pub(super) struct Liar {
     accomplice: Option<PeerId>,
 }
 
-/// What a liar does with a true record.
+/// A liar's substitute for a true record.
 pub(super) enum Forgery {
     /// It publishes this record, which may be the true one.
     Publish(Record),

@@ -1,4 +1,4 @@
-//! What a guest sees if the host signs something untrue.
+//! A guest's verdict on a host who signs something untrue.
 
 use super::*;
 use crate::block::Height;

@@ -1,4 +1,4 @@
-//! Who gets a place, when the table rests, and when new players need approval.
+//! Places, rests and the approval of new players.
 
 use super::*;
 

@@ -138,7 +138,8 @@ pub(super) async fn announce(
     let notes = moved.chain(limit.map(|limit| format!("note: {limit}")));
     let notes = notes.chain(reach::notes(running));
     // On a terminal, the QR code pushes the warning about `--tournament 3` out of sight.
-    let length = length_note(&view.hosting, &game).filter(|_| is_new && session.output.is_screen());
+    let repeats_warning = is_new && session.output.is_screen();
+    let length = if repeats_warning { length_note(&view.hosting, &game) } else { None };
     let notes = length.into_iter().chain(notes);
 
     // No phone can open the page of a computer without a network.

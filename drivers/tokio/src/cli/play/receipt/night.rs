@@ -22,7 +22,7 @@ pub(super) const MARK: &[u8] = b"bitcraps night ";
 /// The number of rolls above which verifying takes long enough to say so.
 const MANY_ROLLS: u64 = 200;
 
-/// What a valid file shows.
+/// The places that a valid file proves.
 #[derive(Serialize)]
 pub(crate) struct Verdict {
     host: String,

@@ -105,8 +105,9 @@ impl Position {
         if !self.is_come_out || tournament.come_outs_left() != 1 {
             return None;
         }
-        let placed =
-            |key: &str| tournament.score(key).filter(|_| tournament.position(key, false).has_place);
+        let placed = |key: &str| {
+            if tournament.position(key, false).has_place { tournament.score(key) } else { None }
+        };
         let own = placed(&self.own)?.score;
         let others = game.tonight.players.iter().filter(|row| row.player.peer != self.own);
         let rivals =
