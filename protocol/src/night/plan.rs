@@ -107,7 +107,7 @@ pub struct Hold {
 pub enum HoldKind {
     /// A player has asked for a break.
     Break,
-    /// Everybody with bets is away or offline. In a fair tournament, over half offline are enough.
+    /// Everybody with bets is away or, in a tournament, too many players are offline.
     Rest,
 }
 

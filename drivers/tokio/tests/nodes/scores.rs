@@ -153,9 +153,14 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
     let mut night = Night::open(directory, &[]).await;
-    night.play(&STAKES).await;
-    let score = night.final_score(&night.anna).await;
     let (host, anna) = (night.host.home.clone(), night.anna.home.clone());
+    night.play(&STAKES[..1]).await;
+    let read_records = async || std::fs::read_to_string(anna.join("night-records")).ok();
+    let unfinished = until("Anna has stored a record", read_records).await;
+    for stake in &STAKES[1..] {
+        play_come_out(&night.anna, *stake).await;
+    }
+    let score = night.final_score(&night.anna).await;
     for home in [&host, &anna] {
         until("the verdict is stored", async || {
             let report = night_records::load(&DataDir::new(home)).unwrap().pop()?.report?;
@@ -197,6 +202,8 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     let dossier = &serde_json::from_str::<Value>(line).unwrap()["dossier"];
     std::fs::write(&records, format!("{header}\n{}\n", json!({"dossier": dossier}))).unwrap();
     assert_eq!(first_night("the host's signed word").await, json!([score, false]));
+    std::fs::write(&records, unfinished).unwrap();
+    first_night("lacks the end of the tournament").await;
     std::fs::remove_file(records).unwrap();
     assert!(host.join("nights").exists());
     assert_eq!(first_night("no record of night 1").await, json!([null, null]));

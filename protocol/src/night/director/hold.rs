@@ -58,7 +58,7 @@ impl Director {
     }
 
     /// Whether a tournament goes on although over half of its players are offline, which the host
-    /// should be told. With the fair terms, it does so only if the host has resumed it.
+    /// should be told. With the fair terms, that follows a rest's end or the last hand.
     pub fn plays_without_majority(&self, scene: &Scene) -> bool {
         let Some((scores, table)) = self.tournament().zip(scene.table.as_ref()) else {
             return false;

@@ -6,6 +6,7 @@
 //!
 //! The downloads use temporary keys, so they sign nothing and displace no running node.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -16,7 +17,7 @@ use bitcraps_host::{Handle, Host, Identity, Options, journal};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
-use bitcraps_protocol::night::{Dossier, NightId};
+use bitcraps_protocol::night::{Dossier, NightId, counted};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::config::{Overrides, Settings};
@@ -47,7 +48,7 @@ const TIME_PER_BLOCK: Duration = Duration::from_millis(50);
 /// The part of a download that a [`RestoreSource`] does not take.
 #[derive(Default)]
 pub(super) struct Fetched {
-    /// The records of tournaments, from all friends.
+    /// The records of tournaments.
     pub(super) records: Vec<Dossier>,
     pub(super) warnings: Vec<String>,
 }
@@ -91,11 +92,11 @@ pub(super) async fn fetch(
         download(source.workspace(&format!("friend-{index}"))?, link, address, keypair.peer()).await
     });
     let mut chains = Vec::new();
-    let (mut records, mut warnings) = (Vec::new(), Vec::new());
+    let mut warnings = Vec::new();
     for (address, result) in addresses.iter().zip(join_all(downloads).await) {
         let name = plain(address);
         match result? {
-            Ok((mut chain, end)) => {
+            Ok((chain, end)) => {
                 let height = grouped(chain.last.height.0);
                 let time = (shell::notation().time)(chain.last.time);
                 aside(&format!("{name} has sent the game up to block {height} of {time}"));
@@ -104,7 +105,6 @@ pub(super) async fn fetch(
                         "{name} did not finish in time; repeat this command before you start"
                     ));
                 }
-                records.append(&mut chain.records);
                 chains.push(chain);
             }
             Err(cause) => warnings.push(format!("{name} did not return the game: {cause}")),
@@ -113,7 +113,8 @@ pub(super) async fn fetch(
     let blocks = |it: &Download| {
         journal::check(&journal::directory(it.node.directory()), |_| {}).map_or(0, |it| it.blocks)
     };
-    let Some(best) = chains.into_iter().max_by_key(|it| rank(&it.last, blocks(it))) else {
+    chains.sort_by_cached_key(|chain| rank(&chain.last, blocks(chain)));
+    let Some(best) = chains.last() else {
         let text = format!(
             "{}\nAsk a friend to start their full node, and use their computer's address with the \
              port after \"listening on\". A private game needs its latest link",
@@ -133,7 +134,28 @@ pub(super) async fn fetch(
          start"
             .into(),
     );
+    let records = choose_records(chains);
+    if !records.is_empty() {
+        let nights = BTreeSet::from_iter(records.iter().map(Dossier::night));
+        aside(&format!("fetched the records of {}", counted(nights.len() as u64, "tournament")));
+    }
     Ok(Fetched { records, warnings })
+}
+
+/// Collects the records of `chains`, of which the last is restored. Another chain's can be about
+/// rolls of an abandoned branch, so they are taken only for a night that has no final record yet.
+fn choose_records(chains: Vec<Download>) -> Vec<Dossier> {
+    let (mut records, mut finished) = (Vec::new(), BTreeSet::new());
+    for dossier in chains.into_iter().rev().flat_map(|chain| chain.records) {
+        if finished.contains(&dossier.night()) {
+            continue;
+        }
+        if dossier.latest().is_final() {
+            finished.insert(dossier.night());
+        }
+        records.push(dossier);
+    }
+    records
 }
 
 /// Orders chains by their `last` block and their number of stored `blocks`. An abandoned branch may

@@ -79,6 +79,7 @@ pub(crate) async fn run(
     let mut report = advice::consult(config, |guide| guide.restore(&keypair, request))?;
     // The friend may be gone by the time that `host` starts.
     if !dry_run && !fetched.records.is_empty() && night_records::add(&data_dir, fetched.records)? {
+        report.restored.files.retain(|file| file != NIGHT_RECORDS);
         report.restored.files.push(NIGHT_RECORDS.into());
     }
     report.warnings.extend(fetched.warnings.into_iter().map(Into::into));

@@ -162,14 +162,23 @@ pub(crate) fn verdict(game: &GameView, period: Period) -> Vec<String> {
     if period == Period::Tonight { scores::lines(game) } else { Vec::new() }
 }
 
-/// Names the nights of which this computer has no record, or only one that it has not checked.
+/// Names the nights whose record on this computer is missing, unfinished or not checked.
 fn note_unchecked(client: &Client, games: &[GameView]) {
-    let missing = recorded::missing(&DataDir::new(client.data_dir()), games);
+    let data_dir = DataDir::new(client.data_dir());
+    let missing = recorded::missing(&data_dir, games);
     if !missing.is_empty() {
         aside(&format!(
             "note: this computer has no record of {}, so its places may be wrong. The blocks do \
              not show a tournament's final scores, latecomers or received chips",
             list_nights(&missing)
+        ));
+    }
+    let unfinished = recorded::unfinished(&data_dir, games);
+    if !unfinished.is_empty() {
+        aside(&format!(
+            "note: the record of {} lacks the end of the tournament, so its places may be wrong. \
+             A running node fetches the rest from a peer that has it",
+            list_nights(&unfinished)
         ));
     }
     let is_unchecked =

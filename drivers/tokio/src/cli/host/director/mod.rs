@@ -326,12 +326,10 @@ impl<'a> Driver<'a> {
 
     fn warn_of_absence(&mut self, scene: &Scene) {
         let is_absent = self.director.plays_without_majority(scene);
-        let is_fair = self.director.tournament().is_some_and(|tournament| tournament.is_fair);
-        // A host who has resumed a fair tournament knows already.
-        if is_absent && !self.is_absence_told && !is_fair {
+        if is_absent && !self.is_absence_told {
             aside(
                 "warning: over half of the players are offline, and miss their stakes. To wait for \
-                 them, type: pause. With --fair, a tournament waits by itself",
+                 them, type: pause",
             );
         }
         self.is_absence_told = is_absent;

@@ -50,6 +50,19 @@ pub(super) fn missing(data_dir: &DataDir, games: &[GameView]) -> Vec<u32> {
     games.iter().filter(|game| !is_recorded(game)).map(|game| game.night).collect()
 }
 
+/// Returns the numbers of the closed nights whose record lacks the end of their tournament.
+pub(super) fn unfinished(data_dir: &DataDir, games: &[GameView]) -> Vec<u32> {
+    let records = night_records::load(data_dir).unwrap_or_default();
+    let is_unfinished = |game: &&GameView| {
+        let record = records.iter().find(|night| is_record_of(night, game));
+        // The file can lag behind the verdict of a running node.
+        game.round.is_none()
+            && game.score_check.as_ref().is_some_and(|check| !check.is_final)
+            && record.is_some_and(|night| !night.dossier.latest().is_final())
+    };
+    games.iter().filter(is_unfinished).map(|game| game.night).collect()
+}
+
 pub(super) fn is_record_of(night: &StoredNight, game: &GameView) -> bool {
     let id = night.dossier.night();
     id.started.as_millis() == game.started_ms && id.host.to_string() == game.host.peer
