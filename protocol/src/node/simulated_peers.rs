@@ -46,6 +46,12 @@ impl Node {
     pub fn view_timeout(&self) -> Duration {
         self.consensus.view_timeout()
     }
+
+    /// When the current view times out, unless something to order starts its timer earlier.
+    #[doc(hidden)]
+    pub fn view_deadline(&self) -> Time {
+        self.consensus.view_deadline()
+    }
 }
 
 fn identity(

@@ -12,7 +12,7 @@ use bitcraps_protocol::wire::encode;
 use bytes::Bytes;
 
 use super::rules::{Act, Audience, Mutation};
-use super::{Hostile, PAYING_PUPPETS, dealing, flooding, forge};
+use super::{Hostile, PAYING_PUPPETS, dealing, flooding, follows_timeout, forge};
 
 /// Maximum number of delayed messages. Further ones are sent at once.
 const WAITING: usize = 1_024;
@@ -31,6 +31,7 @@ impl Hostile {
         let rng = &mut rng;
         match act {
             Act::Drop => self.followed("kept silent"),
+            Act::Late { .. } if follows_timeout(self.following) => self.hold(now, outgoing, packet),
             Act::Late { least_ms, most_ms } => {
                 let ms = u64::from(least_ms) + rng.below(u64::from(most_ms - least_ms) + 1);
                 self.followed("spoke late");

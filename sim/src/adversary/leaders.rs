@@ -6,10 +6,10 @@ use bitcraps_protocol::simulation::Packet;
 
 use super::forge::{self, Forger};
 use super::strategies::{rule, strategy};
+use super::timing::{ADJACENT_OVERDUE, ADJACENT_PUNCTUAL};
 use super::{Act, Audience, Hostile, How, Mutation, On, Strategy};
 
-/// The world makes consecutive leaders hostile for this strategy.
-pub(crate) const ADJACENT: &str = "adjacent-leaders";
+const ADJACENT: &str = "adjacent-leaders";
 const ALTERNATING: &str = "alternating-leader";
 pub(crate) const FRAMING: &str = "frame-next-leader";
 
@@ -40,6 +40,11 @@ pub(crate) const AGAINST_PROBATION: &[Strategy] = &[
         ]),
     ),
 ];
+
+/// Whether the world makes consecutive leaders hostile for a strategy.
+pub(crate) fn needs_adjacent_leaders(strategy: &str) -> bool {
+    [ADJACENT, ADJACENT_PUNCTUAL, ADJACENT_OVERDUE].contains(&strategy)
+}
 
 /// The place of a vote's view in the order of leaders.
 #[derive(Clone, Copy, Debug, Default)]
@@ -76,7 +81,7 @@ impl Hostile {
         self.is_silent = false;
     }
 
-    /// Replaces its rules with those of one of [`AGAINST_PROBATION`], or with none.
+    /// Replaces its rules with those of a strategy for leaders, or with none.
     pub(crate) fn set_strategy(&mut self, strategy: Option<&Strategy>) {
         self.rules.clear();
         if let Some(Strategy { name, how: How::Rules(rules), .. }) = strategy {

@@ -35,6 +35,7 @@ mod strategies;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod twin_nodes;
 mod twins;
 #[cfg(test)]
@@ -78,7 +79,7 @@ use forge::Forger;
 use games::Flood;
 pub(crate) use games::LOW_ACCOUNT_LIMITS;
 use leaders::Turn;
-pub(crate) use leaders::{ADJACENT, AGAINST_PROBATION, FRAMING};
+pub(crate) use leaders::{AGAINST_PROBATION, FRAMING, needs_adjacent_leaders};
 use mutants::Samples;
 pub(crate) use near_misses::propose_near_miss;
 use player::KnownDice;
@@ -87,6 +88,8 @@ pub use rules::{Act, Attack, Audience, Mutation, On, Rule};
 pub use scheme::Scheme;
 use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, all_strategies, named, playable};
+use timing::Held;
+pub(crate) use timing::{AGAINST_TIMEOUT, Goal, follows_timeout};
 pub use twins::{Round, Scenario, bare_twins, scenarios};
 use urgency::Urgency;
 
@@ -177,6 +180,11 @@ pub struct Hostile {
     links: BTreeMap<LinkId, PeerId>,
     history: VecDeque<Packet>,
     waiting: BTreeMap<(Time, u64), Outgoing>,
+    /// The message that waits until the honest validators almost time out.
+    held: Option<Held>,
+    /// Its pending transactions that only start view timers, and the last view that it has seen.
+    demand: Vec<CommandId>,
+    demand_view: View,
     /// Number of delayed messages so far.
     sequence: u64,
     attempt: Attempt,
@@ -319,6 +327,9 @@ impl Hostile {
             links: BTreeMap::new(),
             history: VecDeque::new(),
             waiting: BTreeMap::new(),
+            held: None,
+            demand: Vec::new(),
+            demand_view: View(0),
             sequence: 0,
             attempt: Attempt(128),
             makes_keys: deals.then_some(parts.keypair),
@@ -368,6 +379,7 @@ impl Hostile {
             let outgoing = entry.remove();
             self.inner[0].release(now, outgoing);
         }
+        self.release_held(now);
         self.run_custom_timers(now, decisions);
         if self.works_at <= now {
             self.works_at = now + WORK_PAUSE;
@@ -393,6 +405,7 @@ impl Hostile {
                 self.follow_epoch();
                 self.enter_view(now, decisions);
             }
+            self.create_demand(now);
             for copy in 0..self.inner.len() {
                 while let Some(outgoing) = self.inner[copy].outgoing() {
                     quiet = false;
@@ -425,7 +438,8 @@ impl Hostile {
     pub fn deadline(&self) -> Option<Time> {
         let inner = self.inner.iter().filter_map(Node::deadline).chain(self.custom_timers.next());
         let works = self.makes_keys.is_some().then_some(self.works_at);
-        inner.chain(self.waiting.keys().next().map(|(at, _)| *at)).chain(works).min()
+        let held = self.held.as_ref().map(|held| held.until);
+        inner.chain(self.waiting.keys().next().map(|(at, _)| *at)).chain(works).chain(held).min()
     }
 
     /// Submits a command of the player.
@@ -500,6 +514,7 @@ impl Hostile {
             if let Some(part) = self.forged_part(&packet) {
                 return self.send_to(now, link, attacks::encode_in(&part, Epoch(0)), false);
             }
+            self.back_overdue_proposal(now, &packet);
             let is_transaction = matches!(packet, Packet::Transaction(_));
             let matching =
                 |on: On| on == On::Heard || (on == On::HeardTransaction && is_transaction);
@@ -529,6 +544,9 @@ impl Hostile {
         }
         let Ok(packet) = self.node().decode(&outgoing.message).map(forge::plain) else { return };
         if self.custom_send(now, &packet, decisions) == Original::Drop {
+            return;
+        }
+        if self.reveals_held(&packet) {
             return;
         }
         let greeting = self.stranding.as_ref().and_then(|it| it.greeting(&packet));

@@ -3,6 +3,7 @@
 
 use super::leaders::AGAINST_PROBATION;
 use super::rules::{self, Act, Audience, Mutation, On, Rule};
+use super::timing::AGAINST_TIMEOUT;
 
 /// A strategy.
 #[derive(Debug)]
@@ -490,7 +491,7 @@ pub const STRATEGIES: [Strategy; 59] = [
 
 /// Returns all strategies, by number.
 pub fn all_strategies() -> impl Iterator<Item = &'static Strategy> {
-    STRATEGIES.iter().chain(AGAINST_PROBATION)
+    STRATEGIES.iter().chain(AGAINST_PROBATION).chain(AGAINST_TIMEOUT)
 }
 
 /// Returns the strategy with this name.
@@ -536,7 +537,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn each_strategy_runs_without_violations_among_four_nodes() {
-        let strategies = playable().chain(AGAINST_PROBATION);
+        let strategies = playable().chain(AGAINST_PROBATION).chain(AGAINST_TIMEOUT);
         for strategy in bitcraps_protocol::testing::sampling::sample(strategies, 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
@@ -564,7 +565,7 @@ mod tests {
         let mut numbers: Vec<u8> = all_strategies().map(|strategy| strategy.number).collect();
         assert!(numbers.is_sorted());
         numbers.dedup();
-        assert_eq!(numbers, (1..=43).collect::<Vec<u8>>());
+        assert_eq!(numbers, (1..=44).collect::<Vec<u8>>());
         let names: BTreeSet<_> = all_strategies().map(|strategy| strategy.name).collect();
         assert_eq!(names.len(), all_strategies().count());
         assert!(STRATEGIES.iter().all(|strategy| named(strategy.name).is_some()));

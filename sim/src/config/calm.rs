@@ -6,12 +6,13 @@ use bitcraps_protocol::chain::rules;
 use super::{DiceKeySource, LinkConfig, RunConfig, Script, root};
 use crate::latency::Latency;
 
-const SCRIPTS: [Script; 5] = [
+const SCRIPTS: [Script; 6] = [
     Script::Waits,
     Script::Outage,
     Script::AbsentValidator,
     Script::KeptShares,
     Script::FailingLeaders,
+    Script::SlowLeaders,
 ];
 
 /// The slowest link plus the slowest disk with which no view of a calm run times out.
@@ -44,7 +45,7 @@ impl RunConfig {
             self.tolerated()
         );
         ensure!(
-            script != Script::FailingLeaders || self.byzantine == self.tolerated(),
+            !script.has_hostile_leaders() || self.byzantine == self.tolerated(),
             "the script {script} needs --byzantine {}, which is its default",
             self.tolerated()
         );
@@ -62,7 +63,7 @@ impl RunConfig {
     }
 
     /// Returns the calm run that follows this drawn one: always for a sole validator, and for
-    /// almost half of the others.
+    /// about half of the others.
     #[doc(hidden)]
     pub fn calm_run(&self) -> Option<Self> {
         let rng = &mut root(self.seed).fork("drawn calm run");
@@ -73,6 +74,7 @@ impl RunConfig {
             4 => (Script::AbsentValidator, nodes),
             5 | 6 => (Script::KeptShares, MAX_VALIDATORS),
             7 | 8 => (Script::FailingLeaders, nodes),
+            9 | 10 => (Script::SlowLeaders, MAX_VALIDATORS),
             _ => return None,
         };
         let mut config =
@@ -80,7 +82,7 @@ impl RunConfig {
         (config.players, config.light) = if script == Script::Waits { (4, 3) } else { (0, 0) };
         config.snapshot_blocks = [0, 24][rng.below(2) as usize];
         config.link.clear = true;
-        if script == Script::FailingLeaders {
+        if script.has_hostile_leaders() {
             config.faulty_ms = 4_000 + rng.below(12_000);
             config.stabilises_ms = config.faulty_ms;
         }
@@ -100,7 +102,7 @@ impl RunConfig {
     pub(crate) fn calmed(&self, script: Script) -> Self {
         let base = Self::default();
         let keeps_shares = script == Script::KeptShares;
-        let is_hostile = keeps_shares || script == Script::FailingLeaders;
+        let is_hostile = keeps_shares || script.has_hostile_leaders();
         let latency = self.link.latency.clone();
         Self {
             seed: self.seed,

@@ -51,6 +51,15 @@ pub enum Script {
     FalseGreetings,
     /// Honest founders accept no other first rules, as with `bitcraps node --first-rules`
     NamedRules,
+    /// Instead of faults and a workload, measures the rolls while leaders use up the view timeout
+    SlowLeaders,
+}
+
+impl Script {
+    /// Whether it makes f consecutive leaders hostile, and chooses their strategy itself.
+    pub(crate) const fn has_hostile_leaders(self) -> bool {
+        matches!(self, Self::FailingLeaders | Self::SlowLeaders)
+    }
 }
 
 /// Its name on the command line and in files.

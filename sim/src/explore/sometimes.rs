@@ -195,6 +195,7 @@ const MORE_STATES: &[&str] = &[
     "wait for shares that an aggregator kept",
     "wait for a roll among failing leaders",
     "wait for a leader's return",
+    "wait for a roll among slow leaders",
 ];
 
 fn states() -> impl Iterator<Item = &'static str> {

@@ -2,6 +2,7 @@
 //! command to its dice.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::{Operation, TableId};
@@ -32,6 +33,9 @@ pub struct SteadyPlay {
     pub timing: Timing,
     /// The longest time between two final blocks, in microseconds.
     pub longest_pause_us: u64,
+    /// The longest view timeout of a sound validator, in microseconds.
+    #[serde(default)]
+    pub longest_timeout_us: u64,
 }
 
 /// The distribution of a latency. All are 0 if there was no sample.
@@ -65,6 +69,8 @@ pub struct Stopwatch {
     newest: (Height, View),
     /// When each block first became final, in microseconds.
     blocks: Vec<u64>,
+    /// The longest view timeout after each of those times, in microseconds.
+    timeouts: BTreeMap<u64, u64>,
     /// When each roll was first settled, with the view of the newest block.
     settled: BTreeMap<(TableId, Round), (u64, View)>,
     /// Whether the recovery has begun, which stops validators.
@@ -112,6 +118,12 @@ impl Stopwatch {
         }
     }
 
+    /// Records the timeout with which a validator has entered a view.
+    pub(crate) fn note_timeout(&mut self, timeout: Duration) {
+        let longest = self.timeouts.entry(self.blocks.last().copied().unwrap_or(0)).or_default();
+        *longest = (timeout.as_micros() as u64).max(*longest);
+    }
+
     pub(crate) const fn end_play(&mut self) {
         self.is_play_over = true;
     }
@@ -128,11 +140,13 @@ impl Stopwatch {
             Percentiles::of(&samples.iter().copied().filter(is_within).collect::<Vec<_>>())
         };
         let pauses = self.blocks.windows(2).filter(|it| it[0] >= start && it[1] <= end);
+        let timeouts = self.timeouts.range(start..end).map(|(_, timeout)| *timeout);
         Some(SteadyPlay {
             length_us: end - start,
             rolls: settled.len() as u64 - 1,
             timing: Timing { to_final: within(&self.to_final), to_dice: within(&self.to_dice) },
             longest_pause_us: pauses.map(|it| it[1].saturating_sub(it[0])).max()?,
+            longest_timeout_us: timeouts.max().unwrap_or(0),
         })
     }
 
@@ -176,10 +190,22 @@ mod tests {
         let settled = (0..).zip(&blocks).map(roll).collect();
         let to_final =
             [(130, 31), (140, 7), (900, 9)].map(|(at, latency_us)| Sample { at, latency_us });
-        let watch =
-            Stopwatch { blocks, settled, to_final: to_final.into(), ..Stopwatch::default() };
+        let timeouts = [(10, 9), (100, 5), (130, 6), (140, 8)].into();
+        let watch = Stopwatch {
+            blocks,
+            timeouts,
+            settled,
+            to_final: to_final.into(),
+            ..Stopwatch::default()
+        };
         let timing = Timing { to_final: Percentiles::of(&to_final[1..2]), ..Timing::default() };
-        let expected = SteadyPlay { length_us: 40, rolls: 2, timing, longest_pause_us: 30 };
+        let expected = SteadyPlay {
+            length_us: 40,
+            rolls: 2,
+            timing,
+            longest_pause_us: 30,
+            longest_timeout_us: 6,
+        };
         assert_eq!([4, 2].map(|rolls| watch.steady_play(4, rolls)), [Some(expected), None]);
     }
 

@@ -242,6 +242,7 @@ impl World {
                 if sound {
                     self.checks.entered(view);
                     self.checks.began_view(self.now, view);
+                    self.check_view_timeout(node, view);
                     self.check_built_blocks(node);
                 }
             }

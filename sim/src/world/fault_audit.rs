@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::World;
-use crate::config::{RunConfig, Script};
+use crate::config::RunConfig;
 use crate::decision::TimedFault;
 
 /// Maximum number of timed faults that a report describes. The others are counted.
@@ -100,8 +100,8 @@ impl World {
     pub(crate) fn ineffective_faults(&self) -> Vec<String> {
         let config = &self.run_config;
         if let Some(script) = config.calm_script() {
-            let is_timed = config.faulty_ms != RunConfig::default().faulty_ms
-                && script != Script::FailingLeaders;
+            let is_timed =
+                config.faulty_ms != RunConfig::default().faulty_ms && !script.has_hostile_leaders();
             let finding = format!("--until had no effect: the script {script} has no fault phase");
             return Vec::from_iter(is_timed.then_some(finding));
         }

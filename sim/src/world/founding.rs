@@ -14,10 +14,10 @@ use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 use bitcraps_protocol::wire::limits::GENESIS_ALLOCATIONS;
 
-use crate::adversary::ADJACENT;
+use crate::adversary::needs_adjacent_leaders;
 use crate::canary;
 use crate::clock::START_UNIX_MS;
-use crate::config::{DiceKeySource, RunConfig, Script};
+use crate::config::{DiceKeySource, RunConfig};
 use crate::plan::Roles;
 use crate::workload::NEWCOMER_CHIPS;
 
@@ -77,8 +77,8 @@ pub(super) fn found(config: &RunConfig, rng: &Rng) -> Rc<Founded> {
 /// Assigns the roles of a run. Adjacent hostile validators lead the last views of each rotation, in
 /// the epoch in which play begins.
 pub(crate) fn roles(config: &RunConfig, rng: &Rng) -> Roles {
-    if !config.strategies.iter().any(|it| it == ADJACENT)
-        && !config.has_script(Script::FailingLeaders)
+    if !config.strategies.iter().any(|name| needs_adjacent_leaders(name))
+        && !config.scripts.iter().any(|script| script.has_hostile_leaders())
     {
         return Roles::draw(config, rng);
     }

@@ -20,14 +20,14 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 const QUIET: Duration = Duration::from_secs(10);
 
 /// The extra delay of a hop outside a full mesh, for repairing gossip that a hostile node drops.
-const GOSSIP_REPAIR: Duration = Duration::from_millis(500);
+pub(super) const GOSSIP_REPAIR: Duration = Duration::from_millis(500);
 
 /// The hops of a view: its proposal, and two rounds of votes through an aggregator.
 const VIEW_HOPS: u32 = 5;
 
 /// The views that may time out whoever leads them. False greetings can cost a new network as many
 /// (`protocol/docs/epochs.md`, G2 and G4).
-const SPARE_VIEWS: u32 = 3;
+pub(super) const SPARE_VIEWS: u32 = 3;
 
 /// Watches the pauses of a run until its first other fault.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ struct Pause {
     since: Time,
     /// The first view that is not final.
     view: View,
-    /// The longest view timeout of an honest validator at its start.
+    /// The longest view timeout of an honest validator at its start, which the links bound too.
     timeout: Duration,
     polled: Time,
     /// Whether a validator had nothing to order at that poll, and the sum of such times.
@@ -83,8 +83,13 @@ impl Pauses {
             && super::recovery::slow_handshakes(config).is_none()
             && config.byzantine <= config.tolerated()
             && config.faults.drift_ppm <= 100_000
-            && config.calm_script().is_none();
+            && config.calm_script().is_none_or(|script| script == Script::SlowLeaders);
         Self { next_poll: applies.then_some(Time::ZERO), current: None, hop: None }
+    }
+
+    /// Whether hostile nodes have been the only fault so far.
+    pub(super) const fn has_no_other_fault(&self) -> bool {
+        self.next_poll.is_some()
     }
 
     /// Ends the check, because of another fault.
@@ -177,7 +182,8 @@ impl World {
         views.filter(|view| (*view..=view + 2 * u64::from(gathers)).any(is_hostile)).count() as u32
     }
 
-    fn hop(&mut self) -> Duration {
+    /// Returns the longest delay of a vote between honest nodes.
+    pub(super) fn hop(&mut self) -> Duration {
         let hop = self.pauses.hop.unwrap_or_else(|| {
             let config = &self.run_config;
             let mut path = Duration::from_micros(config.link.latency.most());

@@ -99,7 +99,7 @@ impl World {
             if self.run_config.has_script(Script::KeptShares) {
                 hostile.keep_shares();
             }
-            if self.run_config.has_script(Script::FailingLeaders) {
+            if self.run_config.scripts.iter().any(|script| script.has_hostile_leaders()) {
                 hostile.await_strategy();
             }
             Process::Hostile(Box::new(hostile))

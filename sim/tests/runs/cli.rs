@@ -336,6 +336,7 @@ fn every_example_scenario_plays_and_has_its_scripted_faults() {
         ("slow-founders", json!({"first block in time": 1})),
         ("hostile-founder", json!({"first block in time": 1})),
         ("failing-leaders", json!({"wait for a leader's return": 1})),
+        ("slow-leaders", json!({"wait for the first dice key": 1})),
         ("kept-shares", json!({"wait for shares that an aggregator kept": 3})),
     ];
     let (shell, directory) =

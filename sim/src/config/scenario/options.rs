@@ -412,7 +412,7 @@ impl NetworkOptions {
     fn set_strategies(&self, config: &mut RunConfig) {
         if self.strategies.is_empty() {
             let keeps_shares = config.has_script(Script::KeptShares);
-            if keeps_shares || config.has_script(Script::FailingLeaders) {
+            if keeps_shares || config.scripts.iter().any(|script| script.has_hostile_leaders()) {
                 // The script is the attack.
                 if self.byzantine.is_none() {
                     config.byzantine = config.tolerated();
@@ -617,7 +617,7 @@ pub(super) mod tests {
                 expected.byzantine = 1;
                 expected.gathers_from = Some(1);
             }
-            expected.byzantine += u16::from(*script == Script::FailingLeaders);
+            expected.byzantine += u16::from(script.has_hostile_leaders());
             assert_eq!(scripted, expected);
             assert_eq!(config(&format!("--flaw {script}")), scripted);
             assert_eq!(serde_json::to_value(script).unwrap(), script.to_string());

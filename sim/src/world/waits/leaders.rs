@@ -1,4 +1,5 @@
-//! The waits while leaders fail on purpose, and until they lead again once they stop.
+//! The waits while leaders fail on purpose, and until they lead again once they stop; and the
+//! waits while they use up the timeout.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +10,9 @@ use super::bound::{BLOCK_REQUEST, FETCH, REVIEW, timer};
 use super::outages::ADAPTING_ROUNDS;
 use super::play::Seat;
 use super::{Calm, Outcome, full_nodes};
-use crate::adversary::{AGAINST_PROBATION, FRAMING, Strategy};
+use crate::adversary::{
+    AGAINST_PROBATION, AGAINST_TIMEOUT, FRAMING, Strategy, needs_adjacent_leaders,
+};
 use crate::checks::Check;
 use crate::process::Process;
 use crate::world::World;
@@ -38,6 +41,32 @@ impl Calm<'_> {
         self.world.run_until(self.world.now + unanswered)?;
         self.await_all_leaders(seat)?;
         self.require_skipped("after all have led", <[usize]>::is_empty)
+    }
+
+    /// The script `slow-leaders`: f consecutive leaders follow a strategy against the timeout for
+    /// the length of the fault phase. The world checks the timeout itself.
+    pub(super) fn slow_leaders(&mut self) -> Outcome {
+        self.first_key()?;
+        let seat = self.sit(crate::plan::first_honest(&self.world.roles))?;
+        self.rounds(seat, ADAPTING_ROUNDS)?;
+        // The others differ only in the leaders' places, which this script sets anyway.
+        let distinct = AGAINST_TIMEOUT.iter().filter(|each| !needs_adjacent_leaders(each.name));
+        let strategies: Vec<_> = distinct.collect();
+        let strategy = strategies[self.rng.below(strategies.len() as u64) as usize];
+        self.set_strategy(Some(strategy));
+        // A round spans two rotations at most.
+        let turns = 2 * self.tolerated() as u32;
+        let timeout = timer("longest view timeout", self.world.timeout_limit().as_millis() as u64);
+        let bound = self.round_bound(seat.player).blocks(turns).times(turns, timeout);
+        let end = self.world.now + Duration::from_millis(self.world.run_config.faulty_ms);
+        while self.world.now < end {
+            self.round("wait for a roll among slow leaders", seat, &bound)?;
+            // Transactions can be hidden only while the leader has no others.
+            if self.rng.below(4) == 0 {
+                self.pause(0..3 * PAUSE_MS)?;
+            }
+        }
+        Ok(())
     }
 
     fn set_strategy(&mut self, strategy: Option<&Strategy>) {

@@ -59,6 +59,8 @@ pub(crate) fn run(world: &mut World) -> Option<Outcome> {
         calm.kept_shares()
     } else if script == Script::FailingLeaders {
         calm.failing_leaders()
+    } else if script == Script::SlowLeaders {
+        calm.slow_leaders()
     } else {
         calm.evening()
     })

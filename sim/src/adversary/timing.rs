@@ -1,0 +1,214 @@
+//! Strategies that adapt to the view timeout. Each holds one message back until shortly before the
+//! honest validators give up the view. The world reads their timers, which a real attacker would
+//! have to estimate, and sets the time of release.
+
+use std::mem;
+use std::time::Duration;
+
+use bitcraps_protocol::block::View;
+use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::consensus::{Message, Statement};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::simulation::{Outgoing, Packet, To};
+use bitcraps_protocol::time::Time;
+
+use super::strategies::{rule, strategy};
+use super::{Act, Hostile, How, On, Rule, Strategy, forge};
+
+const PUNCTUAL: &str = "punctual-leader";
+const OVERDUE: &str = "overdue-leader";
+const HIDING: &str = "hide-transaction";
+pub(super) const ADJACENT_PUNCTUAL: &str = "adjacent-punctual";
+pub(super) const ADJACENT_OVERDUE: &str = "adjacent-overdue";
+
+/// The longest view timeout, after which a message is sent in any case.
+const MAX_HOLD_MS: u32 = 30_000;
+
+/// These strategies take the delay from the world, instead of drawing it.
+const HOLD: Act = Act::Late { least_ms: 0, most_ms: MAX_HOLD_MS };
+
+/// Without its notarize votes, each view waits for the slowest honest validator. Its finalize votes
+/// keep it from counting as absent.
+const PUNCTUAL_RULES: &[Rule] = &[
+    rule(On::Proposal, 1_000, HOLD),
+    rule(On::Notarize, 1_000, Act::Drop),
+    rule(On::Nullify, 1_000, Act::Drop),
+];
+
+/// Its notarize votes stand in for those of honest validators that have already timed out.
+const OVERDUE_RULES: &[Rule] =
+    &[rule(On::Proposal, 1_000, HOLD), rule(On::Nullify, 1_000, Act::Drop)];
+
+/// They are not in [`STRATEGIES`](super::STRATEGIES), which is stable, and from which seeds draw.
+pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
+    strategy(
+        44,
+        PUNCTUAL,
+        "proposes so late that its view ends just before the timeout",
+        How::Rules(PUNCTUAL_RULES),
+    ),
+    strategy(
+        44,
+        OVERDUE,
+        "proposes so late that its block is notarized just after the timeout",
+        How::Rules(OVERDUE_RULES),
+    ),
+    strategy(
+        44,
+        HIDING,
+        "shows its transactions to the leader only just before the voters time out",
+        How::Rules(&[
+            rule(On::Transaction, 1_000, HOLD),
+            rule(On::Proposal, 1_000, HOLD),
+            rule(On::Nullify, 1_000, Act::Drop),
+        ]),
+    ),
+    strategy(
+        44,
+        ADJACENT_PUNCTUAL,
+        "is a punctual leader right after the other hostile validators",
+        How::Rules(PUNCTUAL_RULES),
+    ),
+    strategy(
+        44,
+        ADJACENT_OVERDUE,
+        "is an overdue leader right after the other hostile validators",
+        How::Rules(OVERDUE_RULES),
+    ),
+];
+
+/// The transactions that a validator keeps pending: one in the tip, and one for this view.
+const MAX_PENDING: usize = 2;
+
+/// What a held message must achieve just before the honest validators time out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// The proposal arrives, so that the notarization is late.
+    Arrival,
+    /// The proposal is notarized.
+    Notarization,
+    /// The transaction reaches the leader, whose block is then notarized.
+    Inclusion,
+}
+
+/// A message that waits for the end of its view.
+#[derive(Debug)]
+pub(super) struct Held {
+    view: View,
+    goal: Goal,
+    pub(super) until: Time,
+    outgoing: Outgoing,
+}
+
+/// Whether a strategy is one of [`AGAINST_TIMEOUT`].
+pub(crate) fn follows_timeout(name: &str) -> bool {
+    AGAINST_TIMEOUT.iter().any(|strategy| strategy.name == name)
+}
+
+fn is_overdue(name: &str) -> bool {
+    [OVERDUE, ADJACENT_OVERDUE].contains(&name)
+}
+
+impl Hostile {
+    /// Returns the view and the goal of the message that it holds back.
+    pub(crate) fn held(&self) -> Option<(View, Goal)> {
+        self.held.as_ref().map(|held| (held.view, held.goal))
+    }
+
+    /// Sets the local time at which it sends that message.
+    pub(crate) const fn hold_until(&mut self, until: Time) {
+        if let Some(held) = &mut self.held {
+            held.until = until;
+        }
+    }
+
+    /// Holds back its proposal or its transaction.
+    pub(super) fn hold(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
+        let Some(vote) = forge::vote_of(packet) else { return self.hide(now, outgoing) };
+        let goal = if is_overdue(self.following) { Goal::Arrival } else { Goal::Notarization };
+        self.followed("held a proposal until the timeout");
+        self.replace_held(now, vote.view(), goal, outgoing);
+    }
+
+    /// Sends a transaction to all but the leader. Nobody relays it between linked validators.
+    fn hide(&mut self, now: Time, outgoing: Outgoing) {
+        let view = self.node().current_view();
+        let leader = self.forger.validators.peer(self.forger.validators.leader(view));
+        for (link, peer) in self.links.clone() {
+            let message = outgoing.message.clone();
+            if Some(peer) != leader {
+                self.whisper(now, link, message);
+            } else if self.held.as_ref().is_none_or(|held| held.view != view) {
+                // The leader gets only the first, because later nonces are useless without it.
+                let to = To::Whisper { link, attempt: Attempt::default() };
+                self.followed("hid a transaction from the leader");
+                self.replace_held(now, view, Goal::Inclusion, Outgoing { to, message });
+            }
+        }
+    }
+
+    fn replace_held(&mut self, now: Time, view: View, goal: Goal, outgoing: Outgoing) {
+        let until = now + Duration::from_millis(MAX_HOLD_MS.into());
+        if let Some(older) = self.held.replace(Held { view, goal, until, outgoing }) {
+            self.inner[0].release(now, older.outgoing);
+        }
+    }
+
+    /// Sends the held message, if its time has come.
+    pub(super) fn release_held(&mut self, now: Time) {
+        if let Some(held) = self.held.take_if(|held| held.until <= now) {
+            self.inner[0].release(now, held.outgoing);
+        }
+    }
+
+    /// Whether a packet is a retransmitted vote for the held proposal. Peers would request the block.
+    pub(super) fn reveals_held(&self, packet: &Packet) -> bool {
+        let Some((vote, (view, goal))) = forge::vote_of(packet).zip(self.held()) else {
+            return false;
+        };
+        goal != Goal::Inclusion && vote.view() == view && Some(vote.voter) == self.forger.member
+    }
+
+    /// Votes for an overdue accomplice's proposal, if its own node has timed out and will not.
+    pub(super) fn back_overdue_proposal(&mut self, now: Time, packet: &Packet) {
+        let Packet::Consensus(Message::Proposal(proposal)) = packet else { return };
+        let (view, node) = (proposal.vote.view(), self.node());
+        let has_timed_out = node.current_view() == view && now >= node.view_deadline();
+        let follows = self.rules.iter().any(|(strategy, _)| is_overdue(strategy));
+        if has_timed_out && follows && self.forger.member.is_some() {
+            let (block, time) = (proposal.block.hash(), node.wall_clock());
+            let vote = self.forger.sign(Statement::Notarize { view, block, time });
+            let message = self.forger.encode(Packet::Consensus(Message::Vote(vote)));
+            let to = To::Everybody { attempt: Attempt::default() };
+            self.inner[0].release(now, Outgoing { to, message });
+        }
+    }
+
+    /// Whether it shows transactions only to voters.
+    pub(crate) fn hides_transactions(&self) -> bool {
+        self.rules.iter().any(|(strategy, _)| *strategy == HIDING)
+    }
+
+    /// Starts the honest validators' timers with a transaction: in each view if it hides them from
+    /// the leader, and otherwise in its own.
+    pub(super) fn create_demand(&mut self, now: Time) {
+        let view = self.node().current_view();
+        if mem::replace(&mut self.demand_view, view) == view {
+            return;
+        }
+        let leads = self.forger.member == Some(self.forger.validators.leader(view));
+        let is_slow = self.rules.iter().any(|(strategy, _)| follows_timeout(strategy));
+        if !(self.hides_transactions() || is_slow && leads) {
+            return;
+        }
+        let node = &mut self.inner[0];
+        self.demand.retain(|id| node.is_waiting(id));
+        if self.demand.len() < MAX_PENDING {
+            let transfer = Operation::Transfer { to: node.address(), amount: Chips(1) };
+            // It is refused while the node has no chips.
+            self.demand.extend(node.submit(now, Command::Operate(transfer)));
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Tells hostile validators when to send the messages that they hold back until the view timeout
+//! (`sim/docs/adversaries.md`, "Strategies against the timeout").
+
+use std::cmp::Ordering;
+use std::time::Duration;
+
+use bitcraps_protocol::block::View;
+use bitcraps_protocol::time::Time;
+
+use super::World;
+use super::jobs::SIGNATURES_MICROS;
+use crate::adversary::Goal;
+use crate::latency::Latency;
+use crate::process::Process;
+
+/// The time by which an attacker stays ahead of a timer, in microseconds.
+const MARGIN_US: u64 = 200;
+
+impl World {
+    /// Sets the release of every held message from the honest validators' current timers.
+    pub(super) fn time_held_messages(&mut self) {
+        if !self.follows_timeouts {
+            return;
+        }
+        for node in 0..self.run_config.full_node_count() {
+            let Some(Process::Hostile(hostile)) = &self.places[node].process else { continue };
+            let Some((view, goal)) = hostile.held() else { continue };
+            let Some(at) = self.release_time(view, goal) else { continue };
+            let place = &mut self.places[node];
+            // A deadline must be in the future.
+            let earliest = place.clock.local(self.now) + Duration::from_micros(1);
+            if let Some(Process::Hostile(hostile)) = &mut place.process {
+                hostile.hold_until(place.clock.local(at).max(earliest));
+            }
+            self.rearm(node);
+        }
+    }
+
+    /// Returns the last moment at which a message reaches its goal; `None` until the timers run.
+    fn release_time(&self, view: View, goal: Goal) -> Option<Time> {
+        let mut deadlines = self.view_deadlines(view);
+        deadlines.sort_unstable();
+        let config = &self.run_config;
+        let job = u64::from(config.offloading) * SIGNATURES_MICROS;
+        let message = config.link.latency.most() + job;
+        let vote = config.disk.most() + message * (1 + u64::from(self.gathers_votes()));
+        let (deadline, lead_us) = match goal {
+            // The accomplices' votes make up for those who time out earlier.
+            Goal::Arrival => (
+                deadlines.get(self.roles.byzantine.len())?,
+                usual_delay(&config.link.latency) + job,
+            ),
+            Goal::Notarization => (deadlines.first()?, message + vote),
+            Goal::Inclusion => (deadlines.first()?, message + 2 * vote),
+        };
+        Some(Time::from_micros(deadline.as_micros().saturating_sub(lead_us + MARGIN_US)))
+    }
+
+    /// Returns when each sound validator that has reached a view gives it up.
+    fn view_deadlines(&self, view: View) -> Vec<Time> {
+        let sound = self.checks.validating().iter().filter(|index| self.is_sound(**index));
+        let deadline = |index: &usize| {
+            let node = self.node(*index)?;
+            match node.current_view().cmp(&view) {
+                Ordering::Less => None,
+                Ordering::Equal => Some(self.places[*index].clock.simulated(node.view_deadline())),
+                Ordering::Greater => Some(self.now),
+            }
+        };
+        sound.filter_map(deadline).collect()
+    }
+}
+
+/// Returns a delay that most messages beat, in microseconds. With a long tail, a proposal and its
+/// votes together would beat the longest one.
+fn usual_delay(latency: &Latency) -> u64 {
+    match latency {
+        Latency::LogNormal { median } => median * 3 / 2,
+        Latency::Constant { .. } | Latency::Uniform { .. } | Latency::Empirical { .. } => {
+            latency.most()
+        }
+    }
+}
