@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::branches::is_jump;
 use super::{
-    Certificate, Consensus, Finalization, Message, Notarization, Nullification, Output, Statement,
-    Vote,
+    Certificate, Config, Consensus, Finalization, Message, Notarization, Nullification, Output,
+    Statement, Vote,
 };
 use crate::block::{ValidatorIndex, View};
 use crate::hooks::Flaw;
@@ -64,11 +64,17 @@ const SHOWS_BEFORE: u64 = 5;
 /// faulty, all of them are in one view of 27.
 const NULLIFY_GATHERERS: usize = 3;
 
+impl Config {
+    /// Whether this many validators aggregate their votes in `epoch`.
+    pub(super) fn gathers(&self, validators: usize, epoch: Epoch) -> bool {
+        // Releases without vote aggregation may take part in epoch 0.
+        validators >= self.gathers_from && (self.gathers_early || epoch > Epoch(0))
+    }
+}
+
 impl Consensus {
     pub(crate) fn gathers(&self) -> bool {
-        // Releases without vote aggregation may take part in epoch 0.
-        self.validators.len() >= self.config.gathers_from
-            && (self.config.gathers_early || self.epoch() > Epoch(0))
+        self.config.gathers(self.validators.len(), self.epoch())
     }
 
     /// The active leaders after `view`, in order.

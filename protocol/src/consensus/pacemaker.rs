@@ -1,10 +1,14 @@
-//! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured view
-//! duration within bounds, doubles while views fail, and shrinks again as they succeed.
+//! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured
+//! views of honest leaders within bounds, doubles while views fail, and shrinks again as they succeed.
 
 use alloc::collections::VecDeque;
+use alloc::vec;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Config, ValidatorSet};
+use crate::block::ValidatorIndex;
+use crate::identity::Epoch;
 use crate::time::Time;
 
 /// The timers of the current view.
@@ -14,8 +18,7 @@ pub(super) struct Pacemaker {
     entered_at: Time,
     /// When this view first had something to order, which starts its timeout.
     busy_since: Option<Time>,
-    /// Smoothed length of successful views, counted from `busy_since`.
-    typical: Duration,
+    lengths: ViewLengths,
     /// Failed views minus later successful ones.
     failures: u32,
     /// Whether the timeout has doubled since the last successful view.
@@ -25,8 +28,6 @@ pub(super) struct Pacemaker {
     brisk_from: Time,
     /// Successful views since the last failed one.
     successes: u32,
-    /// Views since the last one that was notarized after its timeout.
-    since_late: u32,
     /// The length of the last successful view, counted from `busy_since`.
     latest: Duration,
     /// The time of the next retransmission, and the interval after that.
@@ -48,51 +49,67 @@ pub(super) enum Ending {
     Nullified,
 }
 
+/// The length of each leader's notarized views, counted from [`Pacemaker::busy_since`].
+#[derive(Clone, Debug)]
+struct ViewLengths {
+    /// Smoothed, by validator index.
+    by_leader: Vec<Option<Duration>>,
+    /// What a leader counts as until it is measured.
+    initial: Duration,
+    /// The number of leaders whose views faulty validators can prolong.
+    untrusted: usize,
+    /// The longest length after discarding that many, so an honest leader needs at least this long.
+    typical: Duration,
+}
+
+impl ViewLengths {
+    fn record(&mut self, leader: ValidatorIndex, sample: Duration) {
+        let length = &mut self.by_leader[usize::from(leader.0)];
+        // A leader is measured only once per rotation, so a smaller weight would adapt too slowly.
+        *length = Some(length.map_or(sample, |before| (before + sample) / 2));
+        let mut lengths: Vec<Duration> =
+            self.by_leader.iter().map(|length| length.unwrap_or(self.initial)).collect();
+        let rank = lengths.len() - 1 - self.untrusted;
+        self.typical = *lengths.select_nth_unstable(rank).1;
+    }
+}
+
 /// The last n views.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 struct Rotation {
     validators: usize,
     faults: usize,
-    /// Oldest first.
-    views: VecDeque<Outcome>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
-    Quick,
-    /// Successful, after more than half of the base timeout.
-    Slow,
-    Failed,
+    /// Whether each has failed, oldest first.
+    views: VecDeque<bool>,
 }
 
 impl Rotation {
-    fn push(&mut self, outcome: Outcome) {
-        self.views.push_back(outcome);
+    fn push(&mut self, has_failed: bool) {
+        self.views.push_back(has_failed);
         if self.views.len() > self.validators {
             self.views.pop_front();
         }
     }
-
-    fn count(&self, outcome: Outcome) -> usize {
-        self.views.iter().filter(|it| **it == outcome).count()
-    }
 }
 
 impl Pacemaker {
-    pub(super) fn new(config: Config, now: Time) -> Self {
-        let typical = config.timeout_initial / TIMEOUT_PER_TYPICAL_VIEW;
+    pub(super) fn new(config: Config, validators: &ValidatorSet, epoch: Epoch, now: Time) -> Self {
+        let (count, faults) = (validators.len(), validators.faults());
+        let initial = config.timeout_initial / TIMEOUT_PER_TYPICAL_VIEW;
+        // A faulty gatherer can also delay the certificate of the leader before it.
+        let untrusted = if config.gathers(count, epoch) { 2 * faults } else { faults };
+        let by_leader = vec![None; count];
         let mut pacemaker = Self {
             config,
             entered_at: now,
             busy_since: None,
-            typical,
+            lengths: ViewLengths { by_leader, initial, untrusted, typical: initial },
             failures: 0,
             has_doubled: false,
-            rotation: Rotation { validators: 1, ..Rotation::default() },
+            rotation: Rotation { validators: count, faults, views: VecDeque::new() },
             brisk_from: now,
             successes: 0,
-            since_late: u32::MAX,
-            latest: typical,
+            latest: initial,
             resend_at: now,
             resend_after: Duration::ZERO,
             last_broadcast: None,
@@ -101,16 +118,10 @@ impl Pacemaker {
         pacemaker
     }
 
-    /// Sets the validators whose views it times.
-    pub(super) fn among(mut self, validators: &ValidatorSet) -> Self {
-        self.rotation.validators = validators.len();
-        self.rotation.faults = validators.faults();
-        self
-    }
-
     /// Whether at most 2f of the last n views have failed, so that honest leaders succeed.
     pub(super) fn has_few_failures(&self) -> bool {
-        self.rotation.count(Outcome::Failed) <= 2 * self.rotation.faults
+        let Rotation { views, faults, .. } = &self.rotation;
+        views.iter().filter(|has_failed| **has_failed).count() <= 2 * faults
     }
 
     /// How the view ends if its nullification arrives `now`.
@@ -119,50 +130,40 @@ impl Pacemaker {
         // An overdue proposal restarts the timer, but does not undo the wait for it.
         if now < start.min(self.idle_until(brisk)) + self.timeout() / 2 {
             Ending::Skipped
-        } else if now < start + self.timeout() * 5 / 4 {
+        } else if now < start + self.grace() {
             Ending::TimedOut
         } else {
             Ending::Nullified
         }
     }
 
-    /// Resets the timers when the node enters a new view.
-    pub(super) fn enter(&mut self, now: Time, ending: Ending) {
-        // A view that outlasted its timeout may span an outage, so its length is no sample. It
-        // counts as failed, which still lets the timeout grow on slow links (Karn's algorithm).
-        let is_late = self.busy_since.is_some_and(|since| now.since(since) > self.timeout());
-        self.since_late = self.since_late.saturating_add(1);
-        if is_late && ending == Ending::Notarized {
-            // Late views that recur are no outage. Quick ones between them undo the doubling, so
-            // without this lower bound of their length, no block might ever be finalized.
-            if self.since_late <= STEADY_VIEWS {
-                self.typical = (self.typical * 7 + self.base_timeout()) / 8;
-            }
-            self.since_late = 0;
+    /// Resets the timers when the node enters a new view. `leader` has led the one that it leaves.
+    pub(super) fn enter(&mut self, now: Time, leader: ValidatorIndex, ending: Ending) {
+        let length = self.busy_since.map(|since| now.since(since));
+        let is_late = length.is_some_and(|length| length > self.timeout());
+        let is_prompt = length.is_some_and(|length| length < self.grace());
+        if let (Some(length), Ending::Notarized) = (length, ending) {
+            // A late view may span an outage, so only a lower bound of its length is known (Karn's
+            // algorithm). Without even that, quick views in between could undo every doubling.
+            self.lengths.record(leader, if is_late { self.base_timeout() } else { length });
         }
-        let slow = self.base_timeout() / 2;
-        self.rotation.push(match self.busy_since {
-            _ if is_late || ending != Ending::Notarized => Outcome::Failed,
-            Some(since) if now.since(since) > slow => Outcome::Slow,
-            Some(_) | None => Outcome::Quick,
-        });
+        self.rotation.push(is_late || ending != Ending::Notarized);
         match ending {
             Ending::Notarized if !is_late => {
                 self.has_doubled = false;
                 self.failures = self.failures.saturating_sub(1);
                 self.successes = self.successes.saturating_add(1);
-                if let Some(since) = self.busy_since {
-                    self.latest = now.since(since);
-                    // Otherwise f leaders that just beat the timeout would raise it without end.
-                    let is_rare = self.rotation.count(Outcome::Slow) <= self.rotation.faults;
-                    let sample = if is_rare { self.latest.min(slow) } else { self.latest };
-                    // 7/8 old and 1/8 new, so that a single slow view hardly matters.
-                    self.typical = (self.typical * 7 + sample) / 8;
-                }
+                self.latest = length.unwrap_or(self.latest);
             }
             Ending::Skipped => {}
+            // A faulty leader can get this late without losing its turn. If honest ones are too,
+            // their lengths raise the timeout.
+            Ending::Notarized if is_prompt && self.has_few_failures() => {
+                self.successes = 0;
+            }
             // Otherwise f faulty leaders in a row would cost 2^f timeouts.
-            Ending::TimedOut if self.has_doubled && self.has_few_failures() => {}
+            Ending::Notarized | Ending::TimedOut if self.has_doubled && self.has_few_failures() => {
+            }
             Ending::Notarized | Ending::TimedOut | Ending::Nullified => {
                 self.has_doubled = true;
                 // Liveness needs a timeout above the real delay, which a failed view does not
@@ -220,9 +221,14 @@ impl Pacemaker {
         (self.base_timeout() * (1 << self.failures)).min(self.config.timeout_max)
     }
 
+    /// The time within which a view that has failed must end to show that votes travel quickly.
+    fn grace(&self) -> Duration {
+        self.timeout() * 5 / 4
+    }
+
     /// Δ without the doublings for failed views.
     pub(super) fn base_timeout(&self) -> Duration {
-        (self.typical * TIMEOUT_PER_TYPICAL_VIEW)
+        (self.lengths.typical * TIMEOUT_PER_TYPICAL_VIEW)
             .clamp(self.config.timeout_min, self.config.timeout_max)
     }
 
@@ -309,19 +315,27 @@ const MAX_DOUBLINGS: u32 = 6;
 
 #[cfg(test)]
 mod tests {
+    use super::super::cluster::validators;
     use super::*;
+
+    const FIRST: ValidatorIndex = ValidatorIndex(0);
+
+    /// A new pacemaker for this many validators.
+    fn among(count: usize) -> Pacemaker {
+        Pacemaker::new(Config::default(), &validators(count), Epoch(1), Time::ZERO)
+    }
 
     #[test]
     fn timeout_doubles_on_failure_and_recovers_on_success() {
         let config = Config::default();
-        let mut pacemaker = Pacemaker::new(config, Time::ZERO);
+        let mut pacemaker = among(1);
         let first = pacemaker.timeout();
-        pacemaker.enter(Time::ZERO, Ending::Nullified);
+        pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
         assert_eq!(pacemaker.timeout(), first * 2);
-        pacemaker.enter(Time::ZERO, Ending::Notarized);
+        pacemaker.enter(Time::ZERO, FIRST, Ending::Notarized);
         assert_eq!(pacemaker.timeout(), first);
         for _ in 0..100 {
-            pacemaker.enter(Time::ZERO, Ending::Nullified);
+            pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
         }
         assert_eq!(pacemaker.timeout(), config.timeout_max);
     }
@@ -329,13 +343,12 @@ mod tests {
     /// The timeouts in seconds after views of ten validators that were nullified after these
     /// percentages of their timeouts.
     fn timeouts_after<const N: usize>(percentages: [u32; N]) -> [u64; N] {
-        let validators = super::super::cluster::validators(10);
         let mut now = Time::ZERO;
-        let mut pacemaker = Pacemaker::new(Config::default(), now).among(&validators);
+        let mut pacemaker = among(10);
         percentages.map(|percent| {
             pacemaker.busy(now);
             now = now + pacemaker.timeout() * percent / 100;
-            pacemaker.enter(now, pacemaker.nullified_at(now, false));
+            pacemaker.enter(now, FIRST, pacemaker.nullified_at(now, false));
             pacemaker.timeout().as_secs()
         })
     }
@@ -352,27 +365,47 @@ mod tests {
         assert_eq!(timeouts_after([0, 0, 0, 0, 0, 101, 101])[5..], [2, 4], "skipped views count");
     }
 
+    /// The longest timeout in milliseconds, from the third of twenty rotations on. The views of slow
+    /// leaders are notarized `overdue_ms` after the timeout, and the others take 100 ms.
+    fn longest_timeout(count: usize, is_slow: impl Fn(usize) -> bool, overdue_ms: u64) -> u128 {
+        let (mut pacemaker, mut now) = (among(count), Time::ZERO);
+        let timeouts = (0..count).cycle().take(20 * count).map(|leader| {
+            let slow = pacemaker.timeout() + Duration::from_millis(overdue_ms);
+            pacemaker.busy(now);
+            now = now + if is_slow(leader) { slow } else { Duration::from_millis(100) };
+            pacemaker.enter(now, ValidatorIndex(leader as u16), Ending::Notarized);
+            pacemaker.timeout().as_millis()
+        });
+        timeouts.skip(2 * count).max().unwrap()
+    }
+
     #[test]
     fn only_more_than_f_slow_leaders_keep_raising_the_timeout() {
-        let longest = [3, 4].map(|slow_leaders| {
-            let validators = super::super::cluster::validators(10);
-            let mut now = Time::ZERO;
-            let mut pacemaker = Pacemaker::new(Config::default(), now).among(&validators);
-            let timeouts = (0..1_000).map(|view| {
-                let is_slow = view % 10 < slow_leaders;
-                pacemaker.busy(now);
-                now = now + if is_slow { pacemaker.timeout() } else { Duration::from_millis(10) };
-                pacemaker.enter(now, Ending::Notarized);
-                pacemaker.timeout().as_millis()
-            });
-            timeouts.skip(500).max().unwrap()
-        });
-        assert_eq!(longest, [250, 30_000]);
+        for count in [4, 7, 10, 31, 100] {
+            let faults = (count - 1) / 3;
+            for (overdue_ms, expected) in [(0, 400), (1, 400), (300, 800)] {
+                let spread = longest_timeout(count, |leader| leader % 3 == 1, overdue_ms);
+                let adjacent = longest_timeout(count, |leader| leader < faults, overdue_ms);
+                assert_eq!([spread, adjacent], [expected; 2], "{count}, {overdue_ms} ms");
+                if count < Config::default().gathers_from {
+                    assert_eq!(
+                        longest_timeout(count, |leader| leader <= faults, overdue_ms),
+                        30_000
+                    );
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn f_slow_leaders_that_are_also_slow_gatherers_do_not_raise_the_timeout() {
+        let longest = [66, 67].map(|slow| longest_timeout(100, |leader| leader < slow, 0));
+        assert_eq!(longest, [400, 30_000]);
     }
 
     #[test]
     fn an_overdue_proposal_does_not_hide_a_timeout() {
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut pacemaker = among(1);
         let now = pacemaker.times_out_at(true);
         pacemaker.busy(now);
         assert_eq!(pacemaker.nullified_at(now, true), Ending::TimedOut);
@@ -380,52 +413,56 @@ mod tests {
 
     #[test]
     fn a_view_that_spans_an_outage_only_doubles_the_timeout() {
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut pacemaker = among(4);
         let first = pacemaker.timeout();
         pacemaker.busy(Time::ZERO);
-        pacemaker.enter(Time::ZERO + Duration::from_secs(120), Ending::Notarized);
+        pacemaker.enter(Time::ZERO + Duration::from_secs(120), FIRST, Ending::Notarized);
         assert_eq!((pacemaker.base_timeout(), pacemaker.timeout()), (first, first * 2));
     }
 
     #[test]
-    fn the_timeout_outgrows_slow_views_after_three_of_them() {
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+    fn the_timeout_outgrows_slow_views_within_a_rotation() {
         let length = Duration::from_secs(6);
-        let late = (0..50).filter(|view| {
-            let is_late = pacemaker.timeout() < length;
-            pacemaker.busy(Time::ZERO + length * *view);
-            pacemaker.enter(Time::ZERO + length * (view + 1), Ending::Notarized);
-            is_late
-        });
-        assert_eq!(late.collect::<alloc::vec::Vec<_>>(), [0, 1, 2]);
+        let late_views = |count: u32| {
+            let mut pacemaker = among(count as usize);
+            let late = (0..200).filter(|view| {
+                let is_late = pacemaker.timeout() < length;
+                let leader = ValidatorIndex((view % count) as u16);
+                pacemaker.busy(Time::ZERO + length * *view);
+                pacemaker.enter(Time::ZERO + length * (view + 1), leader, Ending::Notarized);
+                is_late
+            });
+            late.last()
+        };
+        assert_eq!([1, 4, 10, 31].map(late_views), [0, 3, 7, 20].map(Some));
     }
 
     #[test]
     fn the_timeout_outgrows_slow_views_that_alternate_with_instant_ones() {
         // One of two validators waits a round trip as the leader, and not at all as the voter.
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut pacemaker = among(2);
         let round_trip = Duration::from_millis(1_600);
         let late = (0..50).filter(|turn| {
             let is_late = pacemaker.timeout() < round_trip;
             let end = Time::ZERO + round_trip * (turn + 1);
-            for start in [Time::ZERO + round_trip * *turn, end] {
+            for (leader, start) in [(0, Time::ZERO + round_trip * *turn), (1, end)] {
                 pacemaker.busy(start);
-                pacemaker.enter(end, Ending::Notarized);
+                pacemaker.enter(end, ValidatorIndex(leader), Ending::Notarized);
             }
             is_late
         });
-        assert_eq!(late.collect::<alloc::vec::Vec<_>>(), [0, 1, 2, 3, 4]);
+        assert_eq!(late.collect::<Vec<_>>(), [0]);
     }
 
     #[test]
     fn headroom_needs_a_run_of_successful_views_and_a_quick_last_one() {
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut pacemaker = among(1);
         let mut now = Time::ZERO;
         let mut after = |views: u32, millis, ending| {
             for _ in 0..views {
                 pacemaker.busy(now);
                 now = now + Duration::from_millis(millis);
-                pacemaker.enter(now, ending);
+                pacemaker.enter(now, FIRST, ending);
             }
             pacemaker.has_headroom()
         };
@@ -442,18 +479,18 @@ mod tests {
     #[test]
     fn the_timeout_for_neighbours_grows_with_the_views_within_bounds() {
         let config = Config::default();
-        let mut pacemaker = Pacemaker::new(config, Time::ZERO);
+        let mut pacemaker = among(1);
         assert_eq!(pacemaker.reply_timeout(), config.answer_timeout);
-        pacemaker.enter(Time::ZERO, Ending::Nullified);
+        pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
         assert_eq!(pacemaker.reply_timeout(), config.answer_timeout * 2);
-        (0..10).for_each(|_| pacemaker.enter(Time::ZERO, Ending::Nullified));
+        (0..10).for_each(|_| pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified));
         assert_eq!(pacemaker.reply_timeout(), config.answer_timeout * REPLY_TIMEOUT_FACTOR);
         assert_eq!(pacemaker.certificate_timeout(), config.timeout_max / 8);
     }
 
     #[test]
     fn rebroadcast_interval_grows_with_validator_count() {
-        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut pacemaker = among(1);
         let at = |millis| Time::ZERO + Duration::from_millis(millis);
         assert!(pacemaker.may_rebroadcast(at(0), 300), "it may have been restarted");
         assert!(!pacemaker.may_rebroadcast(at(29_999), 300));
@@ -467,7 +504,7 @@ mod tests {
     #[test]
     fn idle_view_times_out_after_its_idle_interval() {
         let config = Config::default();
-        let mut pacemaker = Pacemaker::new(config, Time::ZERO);
+        let mut pacemaker = among(1);
         let timeout = pacemaker.timeout();
         assert_eq!(pacemaker.times_out_at(false), Time::ZERO + config.idle_quiet + timeout);
         pacemaker.busy(Time::ZERO + Duration::from_millis(3));
@@ -477,7 +514,7 @@ mod tests {
     #[test]
     fn new_link_cuts_the_retransmission_backoff_short_and_never_extends_it() {
         let config = Config::default();
-        let mut pacemaker = Pacemaker::new(config, Time::ZERO);
+        let mut pacemaker = among(1);
         (0..10).for_each(|_| pacemaker.resent(Time::ZERO));
         assert_eq!(pacemaker.resend_at(), Time::ZERO + config.resend_max);
         pacemaker.hurry(Time::ZERO);

@@ -250,7 +250,7 @@ mod tests {
     fn nobody_is_on_probation_while_only_f_leaders_succeed() {
         let mut node = after_timeouts(4, &[2]);
         let skips = [(); 3].map(|()| {
-            node.pacemaker.enter(Time::ZERO, Ending::Skipped);
+            node.pacemaker.enter(Time::ZERO, ValidatorIndex(0), Ending::Skipped);
             node.skip_cause().is_some()
         });
         assert_eq!(skips, [true, true, false]);

@@ -113,7 +113,7 @@ impl Consensus {
         // A snapshot of a later epoch that a crash interrupted never took effect.
         self.skips = None;
         self.journal = Journal::holding(records);
-        self.pacemaker = Pacemaker::new(self.config, now).among(&self.validators);
+        self.pacemaker = Pacemaker::new(self.config, &self.validators, self.epoch(), now);
         if records > 0 {
             // An old copy looks like the real journal, so any restart may have gone back in time.
             self.jump.require(Doubt::Restart);

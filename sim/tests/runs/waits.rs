@@ -53,3 +53,15 @@ fn a_latency_above_the_handshake_timeout_is_explained() {
     let ran = Shell::new().run("run --latency 4s --stand-in --blocks 1");
     ran.says("a latency of 4s is too high");
 }
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn leaders_that_follow_the_timeout_use_it_up_without_raising_it() {
+    let network = "--nodes 7 --byzantine 2 --latency 5ms --rolls 20 --tables 1 --until 1s";
+    for strategy in ["adjacent-punctual", "adjacent-overdue"] {
+        let run = format!("run {network} --strategy {strategy} --stand-in --clear --seed 3 --json");
+        let play = &Shell::new().expect(0, &run).json()["steady_play"];
+        assert_eq!(play["longest_timeout_us"], 250_000, "{strategy}");
+        assert!(play["timing"]["to_final"]["p90_us"].as_u64().unwrap() > 400_000, "{play}");
+    }
+}

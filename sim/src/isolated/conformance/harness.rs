@@ -50,7 +50,7 @@ pub(super) struct Harness {
     pub(super) oldest: Height,
     founders: Peers,
     signatures: Signatures,
-    config: Config,
+    pub(super) config: Config,
     checkpoint_every: u64,
     /// The position of each checkpoint, and the length of the journal from which it is complete.
     checkpoints: Vec<(usize, usize)>,

@@ -130,11 +130,12 @@ impl Model {
     pub(super) fn new(it: &Harness) -> Self {
         let Journalled { view, highest, root, votes } = Journalled::of(it, it.durable);
         let slot = |(_, vote): &(usize, Vote)| ((vote.view(), kind(vote), vote.voter), *vote);
+        let validators = it.peers.keys.len();
         Self {
             view,
             highest,
             root,
-            timers: Timers::new(it.now, it.peers.keys.len()),
+            timers: Timers::new(it.now, validators, validators >= it.config.gathers_from),
             defects: BTreeMap::new(),
             finalized: root,
             notarized: [highest].into(),
@@ -313,8 +314,8 @@ impl Model {
             *self.timeouts.entry(it.peers.leader(view)).or_default() += 1;
         }
         if view >= self.view {
+            self.timers.end_view(it.now, it.peers.leader(self.view), has_succeeded);
             (self.view, self.active) = (view.next(), it.now);
-            self.timers.end_view(it.now, has_succeeded);
             self.last_failed.extend((!has_succeeded).then(|| (it.peers.leader(view), view)));
         }
     }

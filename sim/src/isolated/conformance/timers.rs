@@ -1,7 +1,10 @@
 //! A model of the view timeout (`protocol/docs/consensus.md`, "Pacemaker").
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bitcraps_protocol::block::ValidatorIndex;
 use bitcraps_protocol::consensus::Demand;
 use bitcraps_protocol::time::Time;
 
@@ -18,32 +21,27 @@ pub(super) struct Timers {
     pub(super) demand: Demand,
     entered: Time,
     started: Option<Time>,
-    /// The smoothed duration of successful views, in which the newest has a weight of an eighth.
-    smoothed: Duration,
+    /// The smoothed duration of each leader's notarized views, in which the newest counts half.
+    smoothed: BTreeMap<ValidatorIndex, Duration>,
     doublings: u32,
-    /// One bit for each of the last eight views, set if it was notarized after its timeout.
-    late: u8,
     validators: usize,
+    gathers: bool,
     /// For each view, whether it has failed.
     failed: Vec<bool>,
-    /// For each view, whether it has succeeded after more than half of the undoubled timeout.
-    slow: Vec<bool>,
     has_doubled: bool,
 }
 
 impl Timers {
-    pub(super) fn new(now: Time, validators: usize) -> Self {
-        let (demand, smoothed) = (Demand::default(), FIRST_TIMEOUT / 4);
+    pub(super) fn new(now: Time, validators: usize, gathers: bool) -> Self {
         Self {
-            demand,
+            demand: Demand::default(),
             entered: now,
             started: None,
-            smoothed,
+            smoothed: BTreeMap::new(),
             doublings: 0,
-            late: 0,
             validators,
+            gathers,
             failed: Vec::new(),
-            slow: Vec::new(),
             has_doubled: false,
         }
     }
@@ -58,27 +56,25 @@ impl Timers {
         now + self.timeout() / 2 >= self.view_end().min(self.idle_end() + self.timeout())
     }
 
-    pub(super) fn end_view(&mut self, now: Time, is_notarized: bool) {
+    pub(super) fn end_view(&mut self, now: Time, leader: ValidatorIndex, is_notarized: bool) {
         let is_skipped = !is_notarized && !self.is_half_over(now);
-        let is_prompt = !is_notarized && now < self.view_end() + self.timeout() / 4;
+        let is_prompt = now < self.view_end() + self.timeout() / 4;
+        let length = self.started.take().map(|started| now.since(started));
         // Karn's algorithm.
-        let is_late = self.started.is_some_and(|started| now.since(started) > self.timeout());
-        let undoubled = (self.smoothed * 4).clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
-        if is_notarized && is_late && self.late != 0 {
-            self.smoothed = (self.smoothed * 7 + undoubled) / 8;
+        let is_late = length > Some(self.timeout());
+        if is_notarized && let Some(length) = length {
+            let sample = if is_late { self.undoubled() } else { length };
+            let smoothed = self.smoothed.entry(leader).or_insert(sample);
+            *smoothed = (*smoothed + sample) / 2;
         }
-        self.late = self.late << 1 | u8::from(is_notarized && is_late);
         let has_succeeded = is_notarized && !is_late;
-        let faults = (self.validators - 1) / 3;
-        let length = self.started.take().filter(|_| has_succeeded).map(|it| now.since(it));
-        self.slow.push(length > Some(undoubled / 2));
-        if let Some(length) = length {
-            let most = if self.recent(&self.slow) > faults { length } else { undoubled / 2 };
-            self.smoothed = (self.smoothed * 7 + length.min(most)) / 8;
-        }
         self.entered = now;
         self.failed.push(!has_succeeded);
-        if is_skipped || is_prompt && self.has_doubled && self.recent(&self.failed) <= 2 * faults {
+        let recent = self.failed.iter().rev().take(self.validators).filter(|failed| **failed);
+        let has_few_failures = recent.count() <= 2 * self.faults();
+        let is_repeated = self.has_doubled && (is_prompt || is_notarized);
+        let is_excused = is_repeated || is_prompt && is_notarized;
+        if is_skipped || !has_succeeded && is_excused && has_few_failures {
             return;
         }
         self.has_doubled = !has_succeeded;
@@ -88,9 +84,8 @@ impl Timers {
         };
     }
 
-    /// Counts the marked views among the last n.
-    fn recent(&self, marks: &[bool]) -> usize {
-        marks.iter().rev().take(self.validators).filter(|it| **it).count()
+    const fn faults(&self) -> usize {
+        (self.validators - 1) / 3
     }
 
     /// When a leader with nothing to order proposes.
@@ -104,7 +99,15 @@ impl Timers {
     }
 
     fn timeout(&self) -> Duration {
-        let timeout = (self.smoothed * 4).max(SHORTEST_TIMEOUT) * 2_u32.pow(self.doublings);
-        timeout.min(LONGEST_TIMEOUT)
+        (self.undoubled() * 2_u32.pow(self.doublings)).min(LONGEST_TIMEOUT)
+    }
+
+    fn undoubled(&self) -> Duration {
+        let mut timeouts: Vec<Duration> =
+            self.smoothed.values().map(|length| *length * 4).collect();
+        timeouts.resize(self.validators, FIRST_TIMEOUT);
+        timeouts.sort_unstable_by_key(|timeout| Reverse(*timeout));
+        let ignored = if self.gathers { 2 * self.faults() } else { self.faults() };
+        timeouts[ignored].clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT)
     }
 }
