@@ -358,6 +358,9 @@ impl Consensus {
         };
         if let Some(missing) = self.tree.missing(&needed) {
             self.request_block(missing, wait);
+            if self.may_still_propose() {
+                self.request_block_from_voters(missing);
+            }
         }
     }
 

@@ -31,6 +31,8 @@ struct Entry {
 pub(super) struct Tree {
     root: Header,
     root_hash: BlockHash,
+    /// The root's block, unless this tree began with its header.
+    root_block: Option<Arc<Block>>,
     entries: BTreeMap<BlockHash, Entry>,
 }
 
@@ -38,7 +40,7 @@ impl Tree {
     /// A tree with only its root. Genesis is identified by the network id, not by the hash of its
     /// header.
     pub(super) const fn new(root: Header, root_hash: BlockHash) -> Self {
-        Self { root, root_hash, entries: BTreeMap::new() }
+        Self { root, root_hash, root_block: None, entries: BTreeMap::new() }
     }
 
     pub(super) const fn root(&self) -> &Header {
@@ -65,6 +67,11 @@ impl Tree {
 
     pub(super) fn block(&self, hash: &BlockHash) -> Option<&Arc<Block>> {
         self.entries.get(hash).map(|entry| &entry.block)
+    }
+
+    /// Like [`block`](Self::block), but also finds the root's.
+    pub(super) fn block_or_root(&self, hash: &BlockHash) -> Option<&Arc<Block>> {
+        if *hash == self.root_hash { self.root_block.as_ref() } else { self.block(hash) }
     }
 
     /// The header of a block or of the root.
@@ -146,6 +153,7 @@ impl Tree {
         assert_eq!(entry.block.header.parent.hash, self.root_hash, "finalized in order");
         self.root = entry.block.header;
         self.root_hash = *hash;
+        self.root_block = Some(entry.block.clone());
         let mut ordered: Vec<_> = self
             .entries
             .iter()
@@ -169,6 +177,7 @@ impl Tree {
     /// height.
     pub(super) fn adopt(&mut self, root: Header) {
         self.root_hash = root.hash();
+        self.root_block = None;
         self.entries.retain(|_, entry| entry.block.header.height > root.height);
         for entry in self.entries.values_mut() {
             // The state on which the verdict rested is gone.

@@ -39,6 +39,8 @@ pub(super) struct Sync {
     /// Missing blocks that a certificate or a leader's vote refers to. At most
     /// [`wanted::WANTED`]; the least recently referenced is evicted.
     wanted: BTreeMap<BlockHash, Wanted>,
+    /// Whether this node has a radio link, on which a duplicate block takes a long time.
+    has_radio: bool,
     /// The single outstanding request for finalized blocks.
     fetch: Option<Fetch>,
     turns: Turns,
@@ -142,6 +144,7 @@ impl Sync {
             delayed: BTreeMap::new(),
             last_rank: 0,
             wanted: BTreeMap::new(),
+            has_radio: false,
             fetch: None,
             turns: Turns::new(),
             inherited_backoff: 0,
@@ -207,8 +210,8 @@ impl Sync {
     /// Resets the state for a new epoch, retaining the neighbours. The heights that they have
     /// claimed for the epoch `claims_from` or a later one stay, so that catch-up continues at once.
     pub(super) fn renewed(self, now: Time, claims_from: Option<Epoch>) -> Self {
-        let mut next =
-            Self { last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) };
+        let Self { last_rank, is_paused, has_radio, .. } = self;
+        let mut next = Self { last_rank, is_paused, has_radio, ..Self::new(now) };
         for (id, link) in self.links.into_entries() {
             let Link { peer, announced, epoch, later, rank, backoff, is_silent, throttle, .. } =
                 link;
@@ -603,7 +606,8 @@ impl Consensus {
                 }
             }
             Request::Block { hash } => {
-                if let Some(block) = self.tree.block(&hash) {
+                // A leader's request for its parent races with the parent's finalization.
+                if let Some(block) = self.tree.block_or_root(&hash) {
                     self.respond(link, Message::Block((**block).clone()));
                 } else if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
                     wanted.asked_by.insert(link);

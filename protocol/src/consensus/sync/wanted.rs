@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
+use core::mem;
 use core::time::Duration;
 
 use crate::block::BlockHash;
@@ -19,6 +20,8 @@ pub(super) struct Wanted {
     named: Time,
     /// The neighbour to ask first.
     first: Option<LinkId>,
+    /// Whether this node has asked voters for it as a leader.
+    has_asked_voters: bool,
     /// Neighbours that requested it from this node, and are sent it when it arrives.
     pub(super) asked_by: BTreeSet<LinkId>,
 }
@@ -49,8 +52,9 @@ impl Consensus {
             let Some(victim) = victim else { return };
             self.sync.wanted.remove(&victim);
         }
-        let (first, asked_by) = (None, BTreeSet::new());
-        self.sync.wanted.insert(hash, Wanted { ask_at, tries: 0, named, first, asked_by });
+        let (first, has_asked_voters, asked_by) = (None, false, BTreeSet::new());
+        let wanted = Wanted { ask_at, tries: 0, named, first, has_asked_voters, asked_by };
+        self.sync.wanted.insert(hash, wanted);
     }
 
     /// Requests a block at once, from this neighbour first.
@@ -59,6 +63,34 @@ impl Consensus {
         if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
             wanted.first.get_or_insert(link);
         }
+    }
+
+    /// Sends one extra request for a wanted block to voters of the tip, whose proposer may be
+    /// withholding it. A leader cannot wait for the usual requests without losing its view.
+    pub(in crate::consensus) fn request_block_from_voters(&mut self, hash: BlockHash) {
+        let Some((wanted, tip)) = self.sync.wanted.get_mut(&hash).zip(self.highest.as_ref()) else {
+            return;
+        };
+        if mem::replace(&mut wanted.has_asked_voters, true) {
+            return;
+        }
+        let proposer = self.validators.leader(tip.view);
+        let voters = tip.votes().map(|vote| vote.voter).filter(|voter| *voter != proposer);
+        let mut links: Vec<LinkId> =
+            voters.filter_map(|voter| self.sync.route_to(self.validators.peer(voter)?)).collect();
+        // The second request covers a faulty voter.
+        let count = if self.sync.has_radio { 1 } else { 2 };
+        for _ in 0..links.len().min(count) {
+            // In a fixed order, the same faulty voters would be asked every time.
+            let link = links.swap_remove(self.rng.below(links.len() as u64) as usize);
+            let message = Message::Request(Request::Block { hash });
+            self.outputs.push_back(Output::Send { link, message });
+        }
+    }
+
+    /// Notes whether this node has a radio link.
+    pub(crate) const fn set_radio(&mut self, has_radio: bool) {
+        self.sync.has_radio = has_radio;
     }
 
     pub(super) fn request_wanted(&mut self) {

@@ -4,9 +4,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::cluster::{context, genesis, key};
+use super::cluster::{context, genesis, key, machine};
 use super::guards::{closing, decided};
-use super::steps::{LINK, block, drain, first_proposal, ready};
+use super::steps::{LINK, block, drain, first_proposal, leader, notarize, ready};
 use crate::block::{Closing, Header, Height, View};
 use crate::consensus::{
     Block, Consensus, Decided, Input, Justification, Message, Output, Request, Status,
@@ -172,4 +172,55 @@ fn a_neighbour_that_serves_blocks_again_keeps_its_turn() {
     let blocks = vec![notarized(first_proposal().block)];
     assert_eq!(requests(&answer(&mut node, HOSTILE, blocks)), [(HOSTILE, 2)]);
     assert_eq!(requests(&claim(&mut node, HONEST)), []);
+}
+
+/// The validators from which validator `me` requests the first block, at the moment at which the
+/// votes of the three others notarize it.
+fn asked_for_unseen_block(me: usize, has_radio: bool) -> Vec<usize> {
+    let mut node = machine(4, me, Time::ZERO);
+    node.set_radio(has_radio);
+    let others = || (0..4).filter(|index| *index != me);
+    for index in others() {
+        node.handle(
+            Time::ZERO,
+            Input::LinkUp { link: LinkId(index as u64), peer: key(index).peer() },
+        );
+    }
+    let hash = first_proposal().block.hash();
+    let mut outputs = Vec::new();
+    for index in others() {
+        let vote = Message::Vote(notarize(index, 1, hash));
+        outputs.extend(deliver(&mut node, LinkId(index as u64), vote));
+    }
+    node.handle(Time::ZERO, Input::Tick);
+    outputs.extend(drain(&mut node));
+    let asked = outputs.into_iter().filter_map(|output| match output {
+        Output::Send { link, message: Message::Request(Request::Block { .. }) } => {
+            Some(link.0 as usize)
+        }
+        _ => None,
+    });
+    // Every node asks the proposer as soon as it sees its vote.
+    let mut voters: Vec<usize> = asked.filter(|index| *index != leader(1)).collect();
+    voters.sort_unstable();
+    voters
+}
+
+#[test]
+fn only_the_next_leader_asks_two_voters_for_its_parent_at_once() {
+    let mut voters = [leader(3), leader(4)];
+    voters.sort_unstable();
+    assert_eq!(asked_for_unseen_block(leader(2), false), voters);
+    assert_eq!(asked_for_unseen_block(leader(2), true).len(), 1, "on a radio link");
+    assert_eq!(asked_for_unseen_block(leader(3), false), [0; 0]);
+}
+
+#[test]
+fn the_latest_final_block_is_still_served_by_its_hash() {
+    let (mut node, block) = (lagging(), first_proposal().block);
+    answer(&mut node, HOSTILE, vec![decided(block.clone(), 3)]);
+    assert_eq!(node.finalized().height, Height(1));
+    let request = Message::Request(Request::Block { hash: block.hash() });
+    let response = Output::Send { link: HONEST, message: Message::Block(block) };
+    assert_eq!(deliver(&mut node, HONEST, request), [response]);
 }

@@ -65,6 +65,7 @@ impl Node {
     }
 
     fn add_consensus_link(&mut self, link: LinkId, peer: PeerId) {
+        self.consensus.set_radio(self.mesh.has_radio());
         match self.circuits.route(link) {
             Some(_) => self.consensus.handle_circuit_up(self.now, link, peer),
             None => self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer }),
@@ -73,6 +74,7 @@ impl Node {
 
     pub(super) fn on_member_down(&mut self, link: LinkId) {
         self.unpark(link);
+        self.consensus.set_radio(self.mesh.has_radio());
         self.consensus.handle(self.now, consensus::Input::LinkDown { link });
         self.remove_sync_peer(link);
         self.epochs.remove_link(link);
