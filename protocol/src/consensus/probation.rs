@@ -12,12 +12,6 @@ use crate::block::{ValidatorIndex, View};
 use crate::hooks::LaterFlaw;
 use crate::time::BlockTime;
 
-/// The first probation, for each validator that may be faulty: their timeouts add up.
-const FIRST_MS: u64 = 2_000;
-
-/// The factor by which each further timeout prolongs the probation.
-const GROWTH: u64 = 4;
-
 /// The interval between a leader's reviews, at which any probation ends.
 const REVIEW_MS: u64 = 30_000;
 
@@ -64,8 +58,8 @@ struct Record {
     latest: BlockTime,
     /// The end of the probation.
     until: BlockTime,
-    /// The latest timeout's view and probation in milliseconds, until block time has passed it.
-    undated: Option<(View, u64)>,
+    /// The latest timeout's view, until block time has passed it, and whether it began a probation.
+    undated: Option<(View, bool)>,
 }
 
 impl Probation {
@@ -73,28 +67,25 @@ impl Probation {
     /// view `parent`. Block time stands still while views fail, so a pause would use them up.
     pub(super) fn on_block(&mut self, parent: View, time: BlockTime, validators: &ValidatorSet) {
         for (leader, record) in &mut self.records {
-            if let Some((_, length)) = record.undated.take_if(|(view, _)| *view < parent) {
-                record.begin(time, length, next_review(validators, *leader, time));
+            if let Some((_, is_skipped)) = record.undated.take_if(|(view, _)| *view < parent) {
+                record.latest = time;
+                if is_skipped {
+                    record.until = record.until.max(next_review(validators, *leader, time));
+                }
             }
         }
     }
 }
 
 impl Record {
-    /// L2: counts a timeout at `time`, and returns the length of the probation in milliseconds.
-    fn add_timeout(&mut self, time: BlockTime, faults: usize) -> u64 {
+    /// L2: counts a timeout at `time`, and returns whether it follows an earlier one.
+    fn add_timeout(&mut self, time: BlockTime) -> bool {
         if time > self.latest.plus_millis(MEMORY_MS) {
             self.timeouts = 0;
         }
         self.timeouts = self.timeouts.saturating_add(1);
         self.latest = time;
-        let factor = self.timeouts.checked_sub(2).map_or(0, |it| GROWTH.saturating_pow(it));
-        factor.saturating_mul(FIRST_MS * faults as u64)
-    }
-
-    fn begin(&mut self, time: BlockTime, length_ms: u64, review: BlockTime) {
-        self.latest = time;
-        self.until = self.until.max(time.plus_millis(length_ms).min(review));
+        self.timeouts > 1
     }
 }
 
@@ -142,12 +133,13 @@ impl Consensus {
         let leader = self.validators.leader(self.view);
         let time = self.tip_time().unwrap_or(self.finalized().time);
         let record = self.probation.records.entry(leader).or_default();
-        let length = record.add_timeout(time, self.validators.faults());
-        let length = if self.accused.contains(&leader) { REVIEW_MS } else { length };
-        record.begin(time, length, next_review(&self.validators, leader, time));
-        record.undated = Some((self.view, length));
-        if length > 0 && self.validators.hooks().has_later(LaterFlaw::EndlessProbation) {
-            record.until = BlockTime(u64::MAX);
+        let is_skipped = record.add_timeout(time) || self.accused.contains(&leader);
+        record.undated = Some((self.view, is_skipped));
+        if is_skipped {
+            record.until = record.until.max(next_review(&self.validators, leader, time));
+            if self.validators.hooks().has_later(LaterFlaw::EndlessProbation) {
+                record.until = BlockTime(u64::MAX);
+            }
         }
     }
 
@@ -211,10 +203,10 @@ mod tests {
     }
 
     #[test]
-    fn probation_grows_from_the_second_timeout_until_a_minute_has_none() {
+    fn probation_follows_each_timeout_but_the_first_in_a_minute() {
         let mut record = Record::default();
-        let lengths = [0, 1, 7, 67, 128].map(|at| record.add_timeout(BlockTime(at * 1_000), 3));
-        assert_eq!(lengths, [0, 6_000, 24_000, 96_000, 0]);
+        let skips = [0, 1, 7, 67, 128].map(|at| record.add_timeout(BlockTime(at * 1_000)));
+        assert_eq!(skips, [false, true, true, true, false]);
     }
 
     #[test]
@@ -266,7 +258,7 @@ mod tests {
             node.probation.on_block(View(parent), time, &node.validators);
         }
         let mut record = node.probation.records[&leader];
-        assert_eq!((record.until, record.add_timeout(end, 1)), (end.plus_millis(2_000), 8_000));
+        assert_eq!((record.until, record.add_timeout(end)), (end.plus_millis(REVIEW_MS), true));
     }
 
     #[test]

@@ -17,8 +17,9 @@ use crate::checks::Check;
 use crate::process::Process;
 use crate::world::World;
 
-/// The timeouts after which a leader's probation lasts until its review.
-const GROWING_TIMEOUTS: u64 = 4;
+/// The waits before a leader's probation: two timeouts, and two views that it gives up itself. If
+/// those began idle, they are over before half of the voters' timeout.
+const WAITS_BEFORE_PROBATION: u64 = 4;
 
 /// The pause between two rounds after the attack, in milliseconds.
 const PAUSE_MS: u64 = 1_000;
@@ -89,7 +90,7 @@ impl Calm<'_> {
         // Once that is final, it may ask the hostile validators first.
         let bound = bound.times(faults as u32 * u32::from(is_framing), FETCH);
         let allowed =
-            faults as u64 * (GROWING_TIMEOUTS + 1 + length.as_secs() / REVIEW.1.as_secs());
+            faults as u64 * (WAITS_BEFORE_PROBATION + 1 + length.as_secs() / REVIEW.1.as_secs());
         let before = self.world.checks.timed_out_views();
         while self.world.now < end {
             self.round("wait for a roll among failing leaders", seat, &bound)?;
