@@ -18,13 +18,21 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 CALM = "none"
-FLAGS = "--stand-in --clear --until 1s --tables 1 --latency 5 --seed 3 --threads 1 --json"
-ROLLS = 200
-COLUMNS = ("time to final", "time to dice", "time per roll", "longest pause")
+FLAGS = "--stand-in --clear --until 1s --tables 1 --seed 3 --threads 1 --json"
+LATENCIES = ("5ms", "30ms..80ms")
+ROLLS = 50
+COLUMNS = ("time to final", "time to dice", "time per roll", "longest pause", "view timeout")
+# The goals: a time to final of at most three times the calm one or 0.5 s, and a timeout below five times.
+FINAL_RATIO, FINAL_FLOOR_US, TIMEOUT_RATIO = 3, 500_000, 5
 COLOURS = ("#0072b2", "#e69f00", "#009e73", "#cc79a7")
 # These strategies change the network, and so need a calm run of their own.
 CHANGES = "--changes 1 --players 2"
-NETWORKS = {"bad-gatherer": "--gathers-from 1", "misplaced-body": CHANGES, "early-deal": CHANGES}
+NETWORKS = {
+    "bad-gatherer": "--gathers-from 1",
+    "misplaced-body": CHANGES,
+    "early-deal": CHANGES,
+    "hide-transaction": "--every 2s",
+}
 
 
 @dataclass(frozen=True)
@@ -35,9 +43,10 @@ class Times:
     to_dice_us: int
     per_roll_us: int
     longest_pause_us: int
+    longest_timeout_us: int
 
 
-# The number of validators, the strategy, and further options.
+# The number of validators, the strategy, and the options of the network.
 Case = tuple[int, str, str]
 Results = dict[Case, Times]
 
@@ -51,8 +60,8 @@ def strategies(program: Path) -> list[str]:
 def run(program: Path, case: Case) -> Times | None:
     """Runs a case. Prints its command and returns None if it fails."""
     size, strategy, network = case
-    # A roll takes at least two views, so the first two rotations have at most `size` rolls.
-    flags = f"--nodes {size} --rolls {ROLLS + size + 2} {FLAGS} {network}"
+    # A roll takes about four views, so the first two rotations have `size / 2` rolls.
+    flags = f"--nodes {size} --rolls {ROLLS + size // 2} {FLAGS} {network}"
     if strategy != CALM:
         flags += f" --byzantine {(size - 1) // 3} --strategy {strategy}"
     command = [str(program), "run", *flags.split()]
@@ -62,13 +71,21 @@ def run(program: Path, case: Case) -> Times | None:
         print(f"no measurement, and exit code {ended.returncode}, from", *command, file=sys.stderr)
         return None
     to_final, to_dice = (play["timing"][key]["p90_us"] for key in ("to_final", "to_dice"))
-    return Times(to_final, to_dice, play["length_us"] // play["rolls"], play["longest_pause_us"])
+    per_roll = play["length_us"] // play["rolls"]
+    return Times(to_final, to_dice, per_roll, play["longest_pause_us"], play["longest_timeout_us"])
 
 
 def ratios(results: Results, case: Case) -> list[float]:
     """Returns the figures of a case as multiples of its calm run's."""
     calm = results[case[0], CALM, case[2]]
     return [own / usual for own, usual in zip(astuple(results[case]), astuple(calm), strict=True)]
+
+
+def meets_goals(results: Results, case: Case) -> bool:
+    """Returns whether the time to final and the view timeout of a case are within their goals."""
+    own, calm = results[case], results[case[0], CALM, case[2]]
+    is_quick = own.to_final_us <= max(FINAL_RATIO * calm.to_final_us, FINAL_FLOOR_US)
+    return is_quick and own.longest_timeout_us < TIMEOUT_RATIO * calm.longest_timeout_us
 
 
 def load(path: Path) -> Results:
@@ -86,9 +103,14 @@ def save(path: Path, results: Results) -> None:
     path.with_suffix(".svg").write_text(chart(results), encoding="utf-8")
 
 
+def is_charted(case: Case) -> bool:
+    """Returns whether a case is an attack on the slower links, where people notice its cost."""
+    return case[1] != CALM and LATENCIES[-1] in case[2].split()
+
+
 def chart(results: Results) -> str:
     """Draws a row for each strategy, the costliest first, and a logarithmic panel for each figure."""
-    points = {case: ratios(results, case) for case in sorted(results) if case[1] != CALM}
+    points = {case: ratios(results, case) for case in sorted(results) if is_charted(case)}
     names = list(dict.fromkeys(case[1] for case in sorted(points, key=lambda it: -points[it][2])))
     sizes = sorted({case[0] for case in points})
     left, top, panel, row = 150, 70, 180, 14
@@ -126,6 +148,7 @@ def options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path, help="a build of bitcraps-sim")
     parser.add_argument("--sizes", type=int, nargs="+", default=[4, 10, 31], help="numbers of validators")
+    parser.add_argument("--latencies", nargs="+", default=LATENCIES, help="as for bitcraps-sim")
     parser.add_argument("--strategies", nargs="+", help="default: all")
     parser.add_argument("--jobs", type=int, default=1, help="runs at a time")
     parser.add_argument("--write", action="store_true", help="update cost.csv and cost.svg after each run")
@@ -149,14 +172,15 @@ def main() -> None:
     path = HERE / "cost.csv"
     results = load(path)
     wanted = dict.fromkeys(
-        (size, name, NETWORKS.get(strategy, ""))
+        (size, name, f"--latency {latency} {NETWORKS.get(strategy, '')}".strip())
         for size in given.sizes
+        for latency in given.latencies
         for strategy in given.strategies
         for name in (CALM, strategy)
     )
     cases = [case for case in wanted if not (given.resume and case in results)]
     failures = 0
-    print(f"{'':26}", *(f"{title:>17}" for title in COLUMNS))
+    print(f"{'':37}", *(f"{title:>17}" for title in COLUMNS))
     with ThreadPoolExecutor(given.jobs) as pool:
         for case, times in zip(cases, pool.map(lambda it: run(given.program, it), cases), strict=True):
             size, name, network = case
@@ -165,7 +189,9 @@ def main() -> None:
                 continue
             results[case] = times
             cells = zip(astuple(times), ratios(results, case), strict=True)
-            print(f"{size:3} {name:22}", *(f"{us / 1e3:7.0f} ms {it:5.1f}x" for us, it in cells), flush=True)
+            figures = [f"{us / 1e3:7.0f} ms {ratio:5.1f}x" for us, ratio in cells]
+            verdict = [] if meets_goals(results, case) else ["above a goal"]
+            print(f"{size:3} {network.split()[1]:10} {name:22}", *figures, *verdict, flush=True)
             if given.write:
                 save(path, results)
     if failures:
