@@ -139,6 +139,7 @@ impl Mesh {
     /// closes a stalled link at once unless that is its only one and it can dial a replacement.
     pub(crate) const fn become_client(&mut self) {
         self.is_client = true;
+        self.membership.become_client();
     }
 
     /// Runs a link's expired acknowledgement timers.

@@ -130,6 +130,7 @@ const MORE_STATES: &[&str] = &[
     "key fork repaired",
     "requested share received",
     "validator recovered from amnesia",
+    "light node found a validator",
     // Budgets of links between honest nodes.
     "honest peer throttled: requests",
     "honest peer throttled: players",

@@ -17,7 +17,7 @@ use crate::topology::{self, Links, Topology};
 const BOOTSTRAP: usize = 4;
 
 /// The duration of a dial.
-const DIAL_MICROS: u64 = 50_000;
+pub(super) const DIAL_MICROS: u64 = 50_000;
 
 /// Returns the endpoint of a node.
 pub(super) fn endpoint(node: usize) -> Endpoint {
@@ -92,7 +92,7 @@ impl World {
 
     /// Starts a dial, which ends after a while.
     pub(super) fn dials(&mut self, node: usize, endpoint: Endpoint) {
-        if self.nodes_choose() {
+        if self.nodes_choose() || self.places[node].client.dials_itself {
             let at = Time::from_micros(self.now.as_micros() + DIAL_MICROS);
             let life = self.places[node].life;
             self.queue.push(at, Step::Dialled { node: node as u32, life, endpoint });

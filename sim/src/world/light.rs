@@ -46,6 +46,8 @@ pub(super) struct Client {
     pub(super) receipts: Receipts,
     /// The table that it subscribes to, if it does not move from one to the next.
     pub(super) table: Option<TableId>,
+    /// Whether it has only the links that it dials.
+    pub(super) dials_itself: bool,
 }
 
 /// The headers that light nodes have saved last. Each includes certificates, so that thousands of

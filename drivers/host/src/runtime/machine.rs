@@ -1,9 +1,11 @@
 //! The three kinds of node behind one interface, so that one loop can run them all.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::event::{Endpoint, Event};
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::Query;
 use bitcraps_protocol::node::{
     Halt, LightEvent, LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status,
@@ -77,6 +79,15 @@ impl Machine {
             Self::Full(node) => node.reached().cloned().collect(),
             Self::Light(node) => node.reached().cloned().collect(),
             Self::Relay(relay) => relay.reached().cloned().collect(),
+        }
+    }
+
+    /// Returns the other validators with the endpoints that they announce. A relay knows none.
+    pub(crate) fn validator_endpoints(&self) -> Option<BTreeMap<PeerId, Vec<Endpoint>>> {
+        match self {
+            Self::Full(node) => Some(node.validator_endpoints()),
+            Self::Light(node) => Some(node.validator_endpoints()),
+            Self::Relay(_) => None,
         }
     }
 

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use crate::cli::{BITCRAPS, answer, command, command_for, fails, json, run};
-use crate::cluster::{CHIPS, Cluster, until};
+use crate::cluster::{CHIPS, Cluster, free_place, until};
 use crate::process::{send_sigterm, spawn_ready};
 use crate::wait::in_time;
 use bitcraps_host::api::{OperationRequest, StatusView};
@@ -112,6 +112,38 @@ async fn status(client: &Client) -> Option<StatusView> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn light_node_plays_on_without_its_first_peer_and_finds_it_at_another_address() {
+    let mut cluster = Cluster::start(4).await;
+    let directory = tempfile::tempdir().unwrap();
+    let data_dir = directory.path().join("light");
+    let host = &cluster.members[0];
+    let (genesis, place, to) =
+        (host.data_dir.join("genesis"), host.place.clone(), host.address().await);
+    let (process, _) = light(&data_dir, &genesis, &place).await;
+    let client = Client::new(&data_dir);
+    let own = client.status().await.unwrap().address;
+    host.execute(OperationRequest::Transfer { to: own, amount: 300 }).await;
+    let stored = || std::fs::read_to_string(data_dir.join("known-validators")).ok();
+    until("it stores four validators", async || (stored()?.lines().count() == 4).then_some(()))
+        .await;
+    cluster.spread().await;
+
+    cluster.kill(0).await;
+    answer(&data_dir, &["transfer", &to, "1"]).await;
+    terminate(process).await;
+    // Without the addresses that it has dialled, only the validators' own remain.
+    let _ = std::fs::remove_file(data_dir.join("known-peers"));
+    let (_process, _) = light(&data_dir, &genesis, &place).await;
+    answer(&data_dir, &["transfer", &to, "1"]).await;
+
+    let moved = free_place();
+    cluster.members[0].place.clone_from(&moved);
+    cluster.restart(0).await;
+    until("it stores the new address", async || stored()?.contains(&moved).then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn light_node_serves_only_verified_data() {
     let cluster = Cluster::start(4).await;
     let first = &cluster.members[0];
@@ -210,6 +242,8 @@ async fn light_node_serves_only_verified_data() {
     let height = status(&client).await.unwrap().height;
     terminate(process).await;
     std::fs::remove_file(data_dir.join("known-peers")).unwrap();
+    // It is written a second after the first link.
+    let _ = std::fs::remove_file(data_dir.join("known-validators"));
     let (_again, _) = light(&data_dir, &genesis, "127.0.0.1:1").await;
     let kept = status(&client).await.unwrap();
     assert!(kept.height >= height, "{} after {height}", kept.height);

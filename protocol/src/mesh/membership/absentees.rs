@@ -58,6 +58,11 @@ impl Absentees {
         self.validators.contains_key(&peer)
     }
 
+    /// The number of validators that may be faulty.
+    pub(super) fn faults(&self) -> usize {
+        self.validators.len().saturating_sub(1) / 3
+    }
+
     pub(super) fn heard(&mut self, now: Time, peer: PeerId) {
         if let Some(validator) = self.validators.get_mut(&peer) {
             *validator = Validator { heard: now, found: 0, rests_until: now };

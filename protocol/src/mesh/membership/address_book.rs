@@ -88,6 +88,8 @@ pub(super) struct Entry {
     pub(super) peer: Option<PeerId>,
     /// Whether this node's driver discovered it.
     pub(super) is_own: bool,
+    /// In a light node's book, the link that named it first.
+    reporter: Option<LinkId>,
     /// Whether a handshake has ever proven `peer` there.
     is_proven: bool,
     /// Whether the last link's handshake succeeded, so that its end is not a failed dial.
@@ -262,6 +264,53 @@ impl AddressBook {
         }
     }
 
+    /// Like [`heard`](Self::heard), for a light node, to which no peer announces itself unasked.
+    /// Stale or false reports must therefore not keep a true one out: each `reporter` has its own
+    /// places for a peer, and a new endpoint replaces one that has failed.
+    pub(super) fn reported(
+        &mut self,
+        now: Time,
+        endpoint: Endpoint,
+        peer: PeerId,
+        reporter: LinkId,
+        rng: &mut Rng,
+    ) {
+        if let Some(entry) = self.entries.get_mut(&endpoint) {
+            // The first report may have named a linked peer, whose endpoints are not dialled.
+            if !entry.is_own && !entry.is_proven {
+                entry.peer = Some(peer);
+            }
+            return;
+        }
+        if endpoint.transport == Endpoint::PAGE {
+            return;
+        }
+        let (mut places, mut failed) = (0, None);
+        for (other, entry) in &self.entries {
+            let is_same_source = entry.reporter == Some(reporter) && !entry.is_own;
+            if is_same_source && entry.peer == Some(peer) && other.transport == endpoint.transport {
+                places += 1;
+                if entry.failures > 0 && !matches!(entry.state, State::Linked { .. }) {
+                    failed = Some(other.clone());
+                }
+            }
+        }
+        if places >= PLACES_OF_ONE {
+            let Some(failed) = failed else { return };
+            self.entries.remove(&failed);
+        }
+        self.add(now, endpoint.clone(), Some(peer), false, rng);
+        if let Some(entry) = self.entries.get_mut(&endpoint) {
+            entry.reporter = Some(reporter);
+        }
+    }
+
+    /// Whether a link leads to an endpoint that only a [report](Self::reported) has named.
+    pub(super) fn is_reported(&self, link: LinkId) -> bool {
+        let is_hearsay = |entry: &Entry| entry.reporter.is_some() && !entry.is_own;
+        self.entries.values().any(|entry| is_hearsay(entry) && entry.holds(link))
+    }
+
     /// Adds the endpoints that `peer` announced for itself. They replace older ones if there is no
     /// room, so that stale or false reports cannot hide a peer's address.
     pub(super) fn announced(
@@ -304,6 +353,7 @@ impl AddressBook {
         let entry = Entry {
             peer,
             is_own,
+            reporter: None,
             is_proven: false,
             was_met: false,
             state,
@@ -420,6 +470,12 @@ impl AddressBook {
     /// The number of dials in progress.
     pub(super) fn dials(&self) -> usize {
         self.entries.values().filter(|it| matches!(it.state, State::Dialled { .. })).count()
+    }
+
+    /// The number of dials in progress to endpoints that have not failed.
+    pub(super) fn first_dials(&self) -> usize {
+        let dialled = self.entries.values().filter(|entry| entry.failures == 0);
+        dialled.filter(|entry| matches!(entry.state, State::Dialled { .. })).count()
     }
 
     /// Endpoints that are neither linked nor being dialled, with the time from which they may be.

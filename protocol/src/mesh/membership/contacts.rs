@@ -57,6 +57,16 @@ impl Membership {
         links.into_iter().for_each(|link| self.introduce(link, false));
     }
 
+    /// Asks a neighbour for contacts. A full node asks only if it has some to offer. A light node
+    /// offers none, because they would be ignored.
+    pub(super) fn request_contacts(&mut self, link: LinkId) {
+        let offer = if self.is_client { List::default() } else { self.sample(link) };
+        if self.exchanges && (self.is_client || !offer.is_empty()) {
+            let message = MembershipMessage::Exchange(offer);
+            self.outputs.push_back(Output::Tell { link, message });
+        }
+    }
+
     pub(super) fn on_message(&mut self, now: Time, link: LinkId, message: MembershipMessage) {
         if !self.exchanges {
             return;
@@ -87,11 +97,11 @@ impl Membership {
                     link,
                     message: MembershipMessage::Exchanged(answer),
                 });
-                self.learn(now, sample.into_vec());
+                self.learn(now, link, sample.into_vec());
             }
             MembershipMessage::Exchanged(sample) => {
                 self.extend_introduction(link, &sample);
-                self.learn(now, sample.into_vec());
+                self.learn(now, link, sample.into_vec());
             }
         }
     }
@@ -148,10 +158,9 @@ impl Membership {
             self.exchange_at = Some(now + EXCHANGE);
         }
         if is_first {
-            let sample = self.sample(link);
-            if !sample.is_empty() {
-                self.outputs
-                    .push_back(Output::Tell { link, message: MembershipMessage::Exchange(sample) });
+            // A light node has asked already.
+            if !self.is_client {
+                self.request_contacts(link);
             }
             if let Some(endpoint) = reachable.into_iter().next() {
                 let contact = Contact { peer, endpoint };
@@ -167,7 +176,7 @@ impl Membership {
         if let Some(steps) = steps.min(WALK).checked_sub(1) {
             self.pass_on(from, &contact, steps, 1);
         }
-        self.learn(now, Vec::from([contact]));
+        self.learn(now, from, Vec::from([contact]));
     }
 
     /// Announces a new node to random neighbours.
@@ -186,10 +195,16 @@ impl Membership {
         }
     }
 
-    fn learn(&mut self, now: Time, contacts: Vec<Contact>) {
+    fn learn(&mut self, now: Time, from: LinkId, contacts: Vec<Contact>) {
         for Contact { peer, endpoint } in contacts {
             let is_own = peer == self.own || self.reachable.contains(&endpoint);
-            if !is_own && self.is_shareable(&endpoint) {
+            if is_own || !self.is_shareable(&endpoint) {
+                continue;
+            }
+            if self.is_client {
+                self.look_around(now);
+                self.book.reported(now, endpoint, peer, from, &mut self.rng);
+            } else {
                 // A large network repeats the same contacts thousands of times while it forms.
                 if self.book.peer_at(&endpoint).is_none() {
                     self.look_around(now);

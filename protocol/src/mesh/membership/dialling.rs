@@ -31,9 +31,18 @@ impl Membership {
         let needs_links = self.needs_link();
         let linked = self.neighbours.values().filter(|it| !it.is_stalled);
         let validators = linked.filter(|it| self.absentees.is_validator(it.peer)).count();
+        // Other nodes would add nothing for a light node, and their refusals are not trusted.
+        let needs_guests = !self.is_client || validators <= self.absentees.faults();
+        let is_needed = |entry: &Entry| {
+            let is_validator = |peer| self.absentees.is_validator(peer);
+            needs_guests || entry.is_own || entry.peer.is_some_and(is_validator)
+        };
+        // Retries at the validators' old addresses must not keep a light node from their new ones.
+        let kept = validators + if self.is_client { self.book.first_dials() } else { dials };
         let candidates: Vec<(bool, Endpoint, Time)> = self
             .book
             .idle()
+            .filter(|(_, entry, _)| is_needed(entry))
             .filter(|(_, entry, _)| {
                 entry.peer.is_none_or(|peer| !self.is_linked(peer) || stalled.contains(&peer))
             })
@@ -41,7 +50,7 @@ impl Membership {
                 let busy = peers + dials;
                 let preferred = (busy < self.most_sought()
                     && self.book.is_lost_validator(endpoint, entry))
-                    || self.prefers(now, entry, busy, validators + dials)?;
+                    || self.prefers(now, entry, busy, kept)?;
                 let is_missed = entry.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
                 let rests = !needs_links && !is_missed;
                 let from = if rests { from.max(entry.rests_until) } else { from };
@@ -84,6 +93,10 @@ impl Membership {
             Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
                 // Links to non-validators are closed to make room for it.
                 (kept < self.most_sought()).then_some(true)
+            }
+            Some(peer) if self.is_client && self.absentees.is_validator(peer) => {
+                // Links to other nodes do not count, so that they cannot keep validators out.
+                (kept < self.wanted && busy < self.links_most).then_some(true)
             }
             // The identity there is not known yet.
             None if entry.is_own => (busy < self.most_sought()).then_some(true),

@@ -8,11 +8,17 @@
 //! it, so that two clusters of nodes with full views reconnect. A validator keeps one link for
 //! a node that is not a validator, so that validators cannot close themselves off. Any other node,
 //! a *guest*, returns to the validators that it knows when it has lost its last link to one.
+//!
+//! A light node is told nothing unless it asks, so it requests contacts on every new link, when the
+//! validators change, and periodically. It links with validators, and with other nodes only while
+//! all of its validators may be faulty.
 
 mod absentees;
 mod address_book;
 mod contacts;
 mod dialling;
+#[cfg(test)]
+mod tests;
 
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -137,6 +143,8 @@ pub(super) struct Membership {
     links_most: usize,
     wanted: usize,
     exchanges: bool,
+    /// Whether this is a light node.
+    is_client: bool,
     rng: Rng,
     book: AddressBook,
     reachable: Vec<Endpoint>,
@@ -185,6 +193,7 @@ impl Membership {
             links_most: config.links,
             wanted: config.wanted_links,
             exchanges: config.exchanges_contacts,
+            is_client: false,
             rng,
             book: AddressBook::new(),
             reachable: Vec::new(),
@@ -199,6 +208,10 @@ impl Membership {
             dial_at: None,
             outputs: VecDeque::new(),
         }
+    }
+
+    pub(super) const fn become_client(&mut self) {
+        self.is_client = true;
     }
 
     pub(super) fn handle(&mut self, now: Time, input: Input) {
@@ -264,6 +277,10 @@ impl Membership {
                 self.book.hurry(hurry);
                 self.book.set_validators(peers.clone());
                 self.absentees.elect(now, peers);
+                if self.is_client {
+                    let links: Vec<LinkId> = self.neighbours.keys().copied().collect();
+                    links.into_iter().for_each(|link| self.request_contacts(link));
+                }
                 self.look_around(now);
             }
             Input::Heard { link, author } => {
@@ -348,6 +365,13 @@ impl Membership {
 
     fn met(&mut self, now: Time, link: LinkId, peer: PeerId) {
         self.book.met(link, peer);
+        // A light node dials validators beyond its target, so false reports could fill its links.
+        let is_surplus = self.book.is_reported(link)
+            && !self.absentees.is_validator(peer)
+            && self.peers() >= self.wanted;
+        if is_surplus {
+            self.outputs.push_back(Output::Close { link });
+        }
         let is_sought = self.absentees.met(now, peer);
         let is_extra = !self.is_linked(peer) && self.peers() >= self.links_most;
         let wanted = self.is_validator() && self.absentees.is_validator(peer);
@@ -380,7 +404,13 @@ impl Membership {
         *self.linked.entry(peer).or_default() += 1;
         self.introduce(link, is_sought);
         self.keep_introduced();
-        if self.exchanges && self.exchange_at.is_none() && self.book.known().next().is_some() {
+        if self.is_client {
+            self.request_contacts(link);
+        }
+        // After an outage, every address of a light node has failed.
+        let has_contacts =
+            || self.book.known().next().is_some() || self.is_client && self.book.holds(link);
+        if self.exchanges && self.exchange_at.is_none() && has_contacts() {
             self.exchange_at = Some(now + EXCHANGE);
         }
         self.look_around(now);
@@ -483,11 +513,7 @@ impl Membership {
             return;
         }
         let link = links[self.rng.below(links.len() as u64) as usize];
-        let sample = self.sample(link);
-        if !sample.is_empty() {
-            self.outputs
-                .push_back(Output::Tell { link, message: MembershipMessage::Exchange(sample) });
-        }
+        self.request_contacts(link);
     }
 }
 

@@ -356,6 +356,13 @@ impl LightNode {
         self.mesh.reached()
     }
 
+    /// As [`Node::validator_endpoints`](super::Node::validator_endpoints), without page endpoints.
+    pub fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+        let validators = self.follower.validators();
+        let peers = validators.indexes().filter_map(|index| validators.peer(index));
+        peers.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()
+    }
+
     /// Returns whether peers use a network key that this node does not have.
     pub const fn lacks_network_key(&self) -> bool {
         self.saw_unknown_key

@@ -368,8 +368,7 @@ impl Loop {
     }
 
     fn remember_validators(&mut self) {
-        let Some(node) = self.machine.full() else { return };
-        let announced = node.validator_endpoints();
+        let Some(announced) = self.machine.validator_endpoints() else { return };
         for (peer, endpoints) in &announced {
             endpoints.iter().for_each(|endpoint| self.shared.contacts.owns(*peer, endpoint));
         }
