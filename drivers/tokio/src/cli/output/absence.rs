@@ -11,6 +11,13 @@ use crate::cli::host::advice;
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
 
+/// Replaces that for a light node, which sees only its own links.
+const MAY_PLAY_ON: &str = "This light node cannot tell whether they play on without it.";
+
+/// The suggested fix for a light node that receives no blocks.
+pub(crate) const LIGHT_ADVICE: &str = "check this machine's connection, and ask a player with a \
+    full node for its `status`. If the validators have moved, restart with --peers HOST:PORT";
+
 /// The suggested fix for founders who do not reach each other.
 pub(crate) const FOUNDING_ADVICE: &str = "start the other validators, with --peers HOST:PORT. If \
     the network is new, all need the same genesis file, from a single `network new`";
@@ -75,7 +82,13 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
-    let next = if is_founding(view) { "This node has no block yet." } else { IF_LOST };
+    let next = if status.light {
+        MAY_PLAY_ON
+    } else if is_founding(view) {
+        "This node has no block yet."
+    } else {
+        IF_LOST
+    };
     format!("Waiting for {any}{}. {next}", names.join(", "))
 }
 
@@ -98,8 +111,18 @@ pub(crate) fn advice(view: &ConditionView) -> String {
     }
     // Blocks can reach a player from validators that it does not see.
     let is_served = status.validator.is_none() && reasons.all(|reason| reason.part != "blocks");
-    if here >= usize::from(status.quorum) || is_served || status.halted.is_some() || is_left_out {
+    let is_cut_off = status.light && status.peers.is_empty();
+    let has_blocks = here >= usize::from(status.quorum) || is_served && !is_cut_off;
+    if has_blocks || status.halted.is_some() || is_left_out {
         return String::new();
+    }
+    if status.light {
+        let cause =
+            if is_cut_off { "reaches no peer" } else { "gets no new blocks from its peers" };
+        return format!(
+            "this light node {cause}, so its figures are those of block {}\n  {LIGHT_ADVICE}\n",
+            grouped(status.height)
+        );
     }
     if is_founding(view) {
         let (all, needed) = (status.validators, status.quorum);
@@ -180,5 +203,20 @@ mod tests {
         let mut distant_player = condition(3, &[anna, bert]);
         distant_player.status.validator = None;
         assert_eq!(advice(&distant_player), "");
+    }
+
+    #[test]
+    fn light_node_without_peers_does_not_say_that_the_network_has_stopped() {
+        let now = Timestamp::from_second(1_800_000_000).unwrap().to_zoned_datetime(TimeZone::UTC);
+        let mut view = condition(3, &[0, 1, 2, 3].map(|index| (index, "aaaaaaaa11", 0)));
+        (view.status.light, view.status.validator) = (true, None);
+        assert!(sentence(&view, &Labels::default(), &now).ends_with(MAY_PLAY_ON));
+        assert_eq!(
+            advice(&view),
+            format!(
+                "this light node reaches no peer, so its figures are those of block 8\n  \
+                 {LIGHT_ADVICE}\n"
+            )
+        );
     }
 }

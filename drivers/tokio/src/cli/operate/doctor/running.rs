@@ -107,7 +107,13 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     let missing = absence::waiting_for_whom(client, condition).await;
     let next = "start them or check connectivity; nothing becomes final until then. If their keys \
                 are lost, see `bitcraps network successor --help`";
-    let next = if absence::is_founding(condition) { absence::FOUNDING_ADVICE } else { next };
+    let next = if status.light {
+        absence::LIGHT_ADVICE
+    } else if absence::is_founding(condition) {
+        absence::FOUNDING_ADVICE
+    } else {
+        next
+    };
     Err((format!("{state}; {missing}"), next))
 }
 
