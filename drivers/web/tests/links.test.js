@@ -235,6 +235,62 @@ test('a page redials within seconds once it no longer lacks the network key', (c
   assert.ok(first === 0 && second >= 30 && second <= 35, `dialled at ${first} and ${second}`);
 });
 
+test('a page plays on over two other nodes, and finds its server at another address', (context) => {
+  let now = 0;
+  /** The node at each port. @type {Record<string, string>} */
+  const running = { 1: 'host', 2: 'anna', 3: 'ben', 4: 'cleo' };
+  /** In the order of the links' numbers. @type {Socket[]} */
+  const sockets = [];
+  class Socket {
+    /** @type {((event: {data: number[]}) => void) | null} */
+    onmessage = null;
+    /** @type {(() => void) | null} */
+    onclose = null;
+    isOpen = true;
+
+    /** @param {string} url */
+    constructor(url) {
+      this.port = new URL(url).port;
+      sockets.push(this);
+    }
+
+    close() {
+      this.isOpen = false;
+    }
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
+  const links = new Links(routes, {
+    opened() {},
+    received() {},
+    closed() {},
+    peerAt: (link) => running[sockets[link - 1]?.port ?? ''] ?? null,
+    prove: () => '',
+    blockTime: () => now,
+    pendingSince: () => Infinity,
+    lacksKey: () => false,
+  });
+  const open = () => sockets.filter(({ isOpen }) => isOpen);
+  /** Passes on a peer's directory, and returns the nodes that are linked two seconds later. */
+  const linked = () => {
+    routes.addDirectory(Object.entries(running).map(([port, peer]) => ({ peer, address: `127.0.0.1:${port}` })));
+    links.review();
+    for (const end = now + 2000; now < end; now += STEP_MS) {
+      context.mock.timers.tick(STEP_MS);
+      for (const socket of open()) (running[socket.port] ? socket.onmessage : socket.onclose)?.({ data: [] });
+    }
+    return open().map(({ port }) => running[port]);
+  };
+  links.want(true);
+  assert.ok(linked().includes('host'));
+  delete running[1];
+  assert.equal(linked().length, 2);
+  running[5] = 'host';
+  assert.ok(linked().includes('host'));
+});
+
 test('a server whose address opens no WebSocket is dialled by name, on a local network only', (context) => {
   let now = 0;
   /** @type {string[]} */

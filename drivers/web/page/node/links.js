@@ -199,8 +199,10 @@ export class Links {
     const awaitsServer = links.some(
       ({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route),
     );
+    // The server may have moved, and a tournament's host counts only its own links as present.
+    const isServer = (/** @type {Route} */ route) => server && isSameNode(route, server);
     const isWanted = (/** @type {Route} */ route) =>
-      active.length < (route === server || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
+      active.length < (isServer(route) || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
     const isTaken = (/** @type {Route} */ route) =>
       links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
     const fits = (/** @type {Route} */ route) =>
