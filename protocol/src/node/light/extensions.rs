@@ -6,7 +6,7 @@ use crate::chain::PartId;
 use crate::event::{Fault, LinkId};
 use crate::light::BlockLeaves;
 use crate::mesh::{Lane, Work};
-use crate::node::common::extension::{BLOCK_LEAVES, Extension, Names, base_cost};
+use crate::node::common::extension::{Extension, Names, base_cost};
 use crate::node::common::packet::{CAPABILITY_PROBE, probe_in};
 use crate::time::Time;
 use crate::wire::signal::Probe;
@@ -26,7 +26,7 @@ impl LightNode {
 
     /// Whether a peer has a capability. If that is not known yet, probes it and returns `None`.
     pub(super) fn peer_supports(&mut self, link: LinkId, name: &str) -> Option<bool> {
-        let known = &mut self.peers.get_mut(&link)?.capabilities;
+        let known = self.outbox.capabilities(link)?;
         let result = known.has(name);
         if known.take_probe(self.now) {
             self.unicast(link, &CAPABILITY_PROBE);
@@ -63,12 +63,8 @@ impl LightNode {
     }
 
     fn on_capabilities(&mut self, link: LinkId, names: Names) {
-        if let Some(peer) = self.peers.get_mut(&link) {
-            peer.capabilities.set(names);
-            let serves_leaves = peer.capabilities.has(BLOCK_LEAVES) == Some(true);
-            self.outbox.on_capability(self.now, link, serves_leaves);
-            self.ask_for_nights();
-        }
+        self.outbox.on_capabilities(self.now, link, names);
+        self.ask_for_nights();
     }
 
     fn on_leaves(&mut self, link: LinkId, from: Height, page: Option<&BlockLeaves>) {

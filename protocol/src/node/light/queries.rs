@@ -27,7 +27,6 @@ use crate::light::{
     FollowError, Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable,
     Verified,
 };
-use crate::node::common::extension::PeerCapabilities;
 use crate::node::common::output::{LightOutput, QueryError, RequestId};
 use crate::node::common::packet::{Packet, READS_SLICES};
 use crate::receipt::{Receipt, Trust};
@@ -55,7 +54,6 @@ pub(super) struct Peer {
     poll_turn: u64,
     /// Whether requesting the network key from it again would be useless.
     pub(super) was_asked_for_key: bool,
-    pub(super) capabilities: PeerCapabilities,
     /// Whether this node has announced to it that it reads bucket slices.
     sends_slices: bool,
     /// The outstanding header request: this node's height, and the time when it was sent.

@@ -28,6 +28,7 @@ use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::ledger::Account;
 use crate::light::{Follower, Proven, Query};
+use crate::node::common::extension::{BLOCK_LEAVES, PeerCapabilities};
 use crate::node::common::output::{LightEvent, QueryError, SubmissionId, SubmitError};
 use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
 use crate::time::Time;
@@ -130,11 +131,10 @@ struct ProvenAccount {
 }
 
 /// A connected full node.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Peer {
     id: PeerId,
-    /// `None` until it has listed its capabilities.
-    serves_leaves: Option<bool>,
+    capabilities: PeerCapabilities,
 }
 
 impl Outbox {
@@ -249,7 +249,12 @@ impl Outbox {
 
     /// Adds a connected full node.
     pub(crate) fn link_up(&mut self, link: LinkId, id: PeerId) {
-        self.peers.insert(link, Peer { id, serves_leaves: None });
+        self.peers.insert(link, Peer { id, capabilities: PeerCapabilities::default() });
+    }
+
+    /// Returns the node's record of a peer's capabilities.
+    pub(crate) fn capabilities(&mut self, link: LinkId) -> Option<&mut PeerCapabilities> {
+        Some(&mut self.peers.get_mut(&link)?.capabilities)
     }
 
     /// Removes a peer and its responses.
@@ -521,6 +526,11 @@ impl Outbox {
 }
 
 impl Peer {
+    /// `None` until it has listed its capabilities.
+    fn serves_leaves(&self) -> Option<bool> {
+        self.capabilities.has(BLOCK_LEAVES)
+    }
+
     /// Whether it is a validator of a network that tolerates no faulty one.
     fn is_trusted(&self, follower: &Follower) -> bool {
         let validators = follower.validators();

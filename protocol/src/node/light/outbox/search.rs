@@ -7,11 +7,12 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::sent::Sent;
-use super::{Outbox, Output, POLL_INTERVAL, Peer, STATUS_TIMEOUT};
+use super::{Outbox, Output, POLL_INTERVAL, STATUS_TIMEOUT};
 use crate::block::Height;
 use crate::chain::Item;
 use crate::event::LinkId;
 use crate::light::BlockLeaves;
+use crate::node::common::extension::Names;
 use crate::time::Time;
 
 /// The timeout for one request to one peer.
@@ -37,15 +38,16 @@ pub(super) struct Search {
 }
 
 impl Outbox {
-    /// Notes whether a peer serves [`BlockLeaves`].
-    pub(crate) fn on_capability(&mut self, now: Time, link: LinkId, serves_leaves: bool) {
+    /// Records a peer's capabilities. A search may have waited for them.
+    pub(crate) fn on_capabilities(&mut self, now: Time, link: LinkId, names: Names) {
         #[cfg(test)]
-        let serves_leaves = serves_leaves && !self.ignores_statuses;
+        let names = if self.ignores_statuses { Names::default() } else { names };
+        let Some(peer) = self.peers.get_mut(&link) else { return };
+        let is_first = peer.serves_leaves().is_none();
+        peer.capabilities.set(names);
+        let serves_leaves = peer.serves_leaves() == Some(true);
         self.has_statuses |= serves_leaves;
-        let is_new = |peer: &&mut Peer| peer.serves_leaves.is_none();
-        let Some(peer) = self.peers.get_mut(&link).filter(is_new) else { return };
-        peer.serves_leaves = Some(serves_leaves);
-        if self.search.link.is_none() {
+        if is_first && self.search.link.is_none() {
             let sooner = self.search.timeout.min(Some(now + STATUS_TIMEOUT));
             self.search.timeout = sooner.filter(|_| !serves_leaves);
         }
@@ -106,7 +108,8 @@ impl Outbox {
             return;
         }
         let with = |capability| {
-            self.peers.iter().filter(move |it| it.1.serves_leaves == capability).map(|it| *it.0)
+            let peers = self.peers.iter();
+            peers.filter(move |(_, peer)| peer.serves_leaves() == capability).map(|(link, _)| *link)
         };
         let later = with(Some(true)).find(|link| Some(*link) > self.search.link);
         self.search.link = later.or_else(|| with(Some(true)).next());
@@ -119,7 +122,8 @@ impl Outbox {
 
     /// The number of timeouts after which the search from this height ends.
     fn max_failures(&self, from: Height) -> usize {
-        let servers = self.peers.values().filter(|it| it.serves_leaves != Some(false)).count();
+        let servers =
+            self.peers.values().filter(|peer| peer.serves_leaves() != Some(false)).count();
         let is_unanswered =
             |it: &Sent| it.searched.next() == from && it.statuses.values().all(Option::is_none);
         let awaits_proof = self.has_statuses && self.sent.values().any(is_unanswered);
