@@ -13,6 +13,8 @@ mod results;
 mod search;
 mod sent;
 mod stored;
+#[cfg(test)]
+mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -99,6 +101,8 @@ pub(crate) struct Outbox {
     nonce_gap: u64,
     /// The highest nonce that was signed here.
     last_signed: Nonce,
+    /// The height of the newest own transaction that is known to be final.
+    last_final: Height,
     /// The highest nonce that the previous process may have left pending. Set when the first own
     /// transaction is signed, or compared with the account.
     inherited: Option<Nonce>,
@@ -155,6 +159,7 @@ impl Outbox {
             headers_at: now,
             nonce_gap,
             last_signed: Nonce(0),
+            last_final: Height(0),
             inherited: None,
             abandoned: Nonce(0),
             has_statuses: false,
@@ -293,7 +298,10 @@ impl Outbox {
                     _ => None,
                 };
                 self.effects.on_account(peer, height, account.unwrap_or_default().nonce);
-                self.accounts.insert(*peer, ProvenAccount { height, at: self.now, account });
+                // A slow peer's proof can predate an own transaction, whose nonce it shows as free.
+                if *peer != self.signer.peer() || height >= self.last_final {
+                    self.accounts.insert(*peer, ProvenAccount { height, at: self.now, account });
+                }
             }
             (StateKey::Meta, Ok((height, Some(StateEntry::Meta(Meta { next_table, .. }))))) => {
                 self.effects.on_next_table(height, *next_table);
@@ -335,7 +343,7 @@ impl Outbox {
         self.compare_nonces(follower.height());
         self.drive_search();
         self.overrule_acceptances(follower);
-        self.apply_statuses(follower.height(), follower.validators().hooks());
+        self.apply_statuses(follower);
         self.report_openings();
         self.sign_queued(follower);
         if !self.sent.is_empty() {

@@ -5,16 +5,17 @@
 //! rule the transaction out: a no-op uses its nonce, or its round passes. If that takes too long,
 //! the refusal is reported as unconfirmed, and the transaction stays tracked.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::sent::{MAX_RESEND_INTERVAL, Report, Sent};
-use super::{MAX_PENDING, Outbox, Output, STATUS_TIMEOUT};
+use super::sent::{MAX_RESEND_INTERVAL, Report, Sent, Statuses, refusals_in};
+use super::{MAX_PENDING, Outbox, Output, Peer, STATUS_TIMEOUT};
 use crate::block::{Height, ValidatorIndex};
 use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
 use crate::craps::TableError;
-use crate::event::CommandError;
-use crate::hooks::{Hooks, LaterFlaw};
+use crate::event::{CommandError, LinkId};
+use crate::hooks::LaterFlaw;
 use crate::light::Follower;
 use crate::node::common::output::{LightEvent, SubmitError};
 use crate::time::Time;
@@ -57,37 +58,36 @@ impl Outbox {
             {
                 continue;
             }
-            let is_refusal = |link| match sent.statuses.get(link) {
+            let is_refusal = |link| match sent.statuses.get(&link) {
                 Some(Some(Err(reason))) => !sent.is_worth_repeating(reason),
                 Some(Some(Ok(())) | None) | None => false,
             };
-            let has_refused = |index: &ValidatorIndex| {
-                let id = validators.peer(*index);
-                self.peers.iter().any(|(link, peer)| id == Some(peer.id) && is_refusal(link))
-            };
             sent.is_overruled =
-                validators.indexes().filter(has_refused).count() > validators.faults();
+                count_validators(&self.peers, follower, &is_refusal) > validators.faults();
             sent.is_exposed |= sent.is_overruled;
         }
     }
 
     /// Acts on the peers' acceptance or refusal of each transaction.
-    pub(super) fn apply_statuses(&mut self, height: Height, hooks: &Hooks) {
+    pub(super) fn apply_statuses(&mut self, follower: &Follower) {
+        let (height, hooks) = (follower.height(), follower.validators().hooks());
         for id in self.ids() {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
+            let reason = prevailing_reason(&sent.statuses, &self.peers, follower);
             let is_late = self.now >= sent.since + STATUS_TIMEOUT;
             let all_responded =
                 self.peers.keys().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
             if hooks.has_later(LaterFlaw::RefusalBelieved)
-                && let Some(error) = sent.reject_reason()
+                && let Some(error) = reason.clone()
             {
                 self.fail(&id, error);
             } else if sent.is_accepted() {
                 self.accept(&id);
             } else if sent.refusal.is_some() {
                 self.confirm_refusal(&id, height);
-            } else if let Some(error) =
-                sent.reject_reason().filter(|_| sent.used.is_none() && (all_responded || is_late))
+            } else if let Some(error) = reason
+                && sent.used.is_none()
+                && (all_responded || is_late)
             {
                 sent.is_exposed |= !all_responded;
                 self.on_refused(&id, error);
@@ -197,6 +197,36 @@ impl Outbox {
             }
         }
     }
+}
+
+/// The reason for a refusal that most validators gave, or else most peers. Any one peer may lie.
+pub(super) fn prevailing_reason(
+    statuses: &Statuses,
+    peers: &BTreeMap<LinkId, Peer>,
+    follower: &Follower,
+) -> Option<SubmitError> {
+    let refusals: Vec<(LinkId, SubmitError)> = refusals_in(statuses).collect();
+    let support = |reason: &&SubmitError| {
+        let links = || refusals.iter().filter(|(_, other)| other == *reason).map(|(link, _)| *link);
+        let has_given = |link| links().any(|other| other == link);
+        (count_validators(peers, follower, &has_given), links().count())
+    };
+    // Reversed, so that the oldest link wins a tie.
+    refusals.iter().rev().map(|(_, reason)| reason).max_by_key(support).cloned()
+}
+
+/// The number of validators with a link for which `holds` is true.
+pub(super) fn count_validators(
+    peers: &BTreeMap<LinkId, Peer>,
+    follower: &Follower,
+    holds: &dyn Fn(LinkId) -> bool,
+) -> usize {
+    let validators = follower.validators();
+    let is_counted = |index: &ValidatorIndex| {
+        let id = validators.peer(*index);
+        peers.iter().any(|(link, peer)| id == Some(peer.id) && holds(*link))
+    };
+    validators.indexes().filter(is_counted).count()
 }
 
 impl Sent {

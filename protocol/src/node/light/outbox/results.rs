@@ -174,6 +174,9 @@ impl Outbox {
         self.accept(id);
         let Some(sent) = self.sent.remove(id) else { return };
         let (transaction, (sender, nonce)) = (sent.transaction.transaction(), sent.slot());
+        if sender == self.signer.peer() {
+            self.last_final = self.last_final.max(height);
+        }
         if let Some(ProvenAccount { account, .. }) = self.accounts.get_mut(&sender) {
             // A claim creates its sender's account.
             let account = account.get_or_insert_default();

@@ -18,6 +18,9 @@ pub(super) const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
 /// The limit of that interval.
 pub(super) const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
 
+/// The peers that were asked about a transaction, each with its response, if any.
+pub(super) type Statuses = BTreeMap<LinkId, Option<Result<(), Reason>>>;
+
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
     pub(super) transaction: VerifiedTransaction,
@@ -25,8 +28,7 @@ pub(super) struct Sent {
     pub(super) since: Time,
     /// The newest known height at that time.
     pub(super) height: Height,
-    /// The peers that it was sent to, each with its response, if any.
-    pub(super) statuses: BTreeMap<LinkId, Option<Result<(), Reason>>>,
+    pub(super) statuses: Statuses,
     pub(super) resend_at: Time,
     pub(super) interval: Duration,
     /// Whether no other transaction was signed here with its nonce.
@@ -126,7 +128,7 @@ impl Sent {
 
     /// Whether the next transaction may be signed. It could overtake one that waits for room.
     pub(super) fn admits_successor(&self) -> bool {
-        let awaits_room = self.refusal.is_none() && self.reject_reason().is_some();
+        let awaits_room = self.refusal.is_none() && refusals_in(&self.statuses).next().is_some();
         self.is_accepted() || self.submission().is_none() && !awaits_room
     }
 
@@ -141,20 +143,6 @@ impl Sent {
         self.is_absent_below = true;
     }
 
-    /// The first reason that a peer gave for refusing it. A used nonce is none, because the
-    /// transaction itself may have used it.
-    pub(super) fn reject_reason(&self) -> Option<SubmitError> {
-        self.statuses.values().find_map(|response| {
-            Some(SubmitError::Refused(match response.as_ref()?.as_ref().err()?.read() {
-                Some(RejectReason::Rejected(Rejection::NonceUsed { .. })) => return None,
-                Some(RejectReason::Rejected(rejection)) => rejection.into(),
-                Some(RejectReason::MempoolFull) => CommandError::MempoolFull,
-                Some(RejectReason::TooManyTables) => CommandError::TooManyTables,
-                None => return Some(SubmitError::Unnamed),
-            }))
-        })
-    }
-
     /// Whether a peer's refusal may pass, so that it is sent the transaction again.
     pub(super) fn is_worth_repeating(&self, reason: &Reason) -> bool {
         match reason.read() {
@@ -166,4 +154,19 @@ impl Sent {
             Some(RejectReason::Rejected(_) | RejectReason::TooManyTables) | None => false,
         }
     }
+}
+
+/// The refusals among `statuses`. A used nonce is none, because the transaction itself may have
+/// used it.
+pub(super) fn refusals_in(statuses: &Statuses) -> impl Iterator<Item = (LinkId, SubmitError)> {
+    statuses.iter().filter_map(|(link, response)| {
+        let error = match response.as_ref()?.as_ref().err()?.read() {
+            Some(RejectReason::Rejected(Rejection::NonceUsed { .. })) => return None,
+            Some(RejectReason::Rejected(rejection)) => rejection.into(),
+            Some(RejectReason::MempoolFull) => CommandError::MempoolFull,
+            Some(RejectReason::TooManyTables) => CommandError::TooManyTables,
+            None => return Some((*link, SubmitError::Unnamed)),
+        };
+        Some((*link, SubmitError::Refused(error)))
+    })
 }

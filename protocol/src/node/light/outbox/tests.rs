@@ -1,0 +1,99 @@
+//! An outbox whose peers are slow or lie.
+
+use alloc::boxed::Box;
+
+use super::*;
+use crate::block::Header;
+use crate::identity::ProofOfWork;
+use crate::light::{Reason, RejectReason, SubmitStatus};
+use crate::testing::{Network, keypair, peer};
+
+/// The key of the light node. The four validators have the lower ones.
+const OWN: usize = 9;
+
+/// An outbox with a link to each of some nodes, whose id is the node's number.
+struct Rig {
+    outbox: Outbox,
+    follower: Follower,
+    header: Header,
+    now: Time,
+}
+
+impl Rig {
+    fn new(nodes: &[usize]) -> Self {
+        let mut net = Network::validators(4).build();
+        net.start(0);
+        let signer = Signer::new(keypair(OWN), ProofOfWork(0), net.genesis.network());
+        let mut outbox = Outbox::new(signer, 0, Time::ZERO);
+        nodes.iter().for_each(|node| outbox.link_up(link(*node), peer(*node)));
+        let header = *net.node(0).header();
+        Self { outbox, follower: Follower::new(net.genesis), header, now: Time::ZERO }
+    }
+
+    /// Submits a payment, and proves the account.
+    fn pay(&mut self, height: u64, nonce: u64) -> Vec<Output> {
+        let to = self.outbox.signer.address();
+        let to = crate::identity::Address { peer: peer(0), ..to };
+        self.outbox.submit(self.now, Operation::Transfer { to, amount: Chips(600) }).unwrap();
+        self.prove(height, nonce)
+    }
+
+    fn prove(&mut self, height: u64, nonce: u64) -> Vec<Output> {
+        let account = Account { nonce: Nonce(nonce), ..Account::holding(Chips(500)) };
+        let header = Header { height: Height(height), ..self.header };
+        let proven = Proven::Entry(Box::new(header), Some(Box::new(StateEntry::Account(account))));
+        self.outbox.on_proof(&Query::Entry(StateKey::Account(peer(OWN))), &Ok(proven));
+        self.advance(Duration::ZERO)
+    }
+
+    fn advance(&mut self, span: Duration) -> Vec<Output> {
+        self.now = self.now + span;
+        self.outbox.advance(self.now, &self.follower);
+        core::iter::from_fn(|| self.outbox.poll()).collect()
+    }
+}
+
+const fn link(node: usize) -> LinkId {
+    LinkId(node as u64)
+}
+
+/// The first transaction that is sent.
+fn sent(outputs: &[Output]) -> Option<&SignedTransaction> {
+    outputs.iter().find_map(|output| match output {
+        Output::Send(_, signed) => Some(signed),
+        _ => None,
+    })
+}
+
+fn too_few(have: u64) -> Rejection {
+    Rejection::InsufficientFunds { have: Chips(have), need: Chips(600) }
+}
+
+fn reason(have: u64) -> Reason {
+    Reason::of(&RejectReason::Rejected(too_few(have)))
+}
+
+#[test]
+fn late_proof_of_the_account_does_not_free_a_used_nonce() {
+    let mut rig = Rig::new(&[0, 1]);
+    let first = sent(&rig.pay(5, 7)).unwrap().id();
+    rig.outbox.finish(&first, Height(6));
+    rig.advance(Duration::ZERO);
+    assert_eq!(sent(&rig.pay(5, 7)), None);
+    assert_eq!(sent(&rig.prove(6, 8)).unwrap().read().unwrap().nonce, Nonce(9));
+}
+
+#[test]
+fn refusal_has_the_reason_that_most_validators_gave() {
+    let mut rig = Rig::new(&[0, 1, 2, 4, 5]);
+    let id = sent(&rig.pay(5, 7)).unwrap().id();
+    for (node, have) in [(0, 0), (1, 500), (2, 500), (4, 0), (5, 0)] {
+        rig.outbox.on_submit_status(link(node), &id, SubmitStatus::Refused(reason(have)));
+    }
+    rig.advance(Duration::ZERO);
+    let reported = rig.advance(2 * STATUS_TIMEOUT).into_iter().find_map(|output| match output {
+        Output::Report(LightEvent::Refused { error, .. }) => Some(error),
+        _ => None,
+    });
+    assert_eq!(reported, Some(SubmitError::Refused(too_few(500).into())));
+}
