@@ -475,7 +475,11 @@ impl Outbox {
         order.sort_by_key(|sent| sent.transaction.transaction().nonce);
         for sent in order {
             let is_due = self.now >= sent.resend_at;
+            let is_withheld = sent.is_withheld(self.now, &self.peers, follower);
             for (link, peer) in &self.peers {
+                if is_withheld && !peer.is_trusted(follower) {
+                    continue;
+                }
                 let (is_sent, is_repeat) = match sent.statuses.get(link) {
                     None => (true, false),
                     Some(None) => (is_due, true),

@@ -22,6 +22,8 @@ use crate::time::Time;
 
 /// The time that a block has to confirm a refusal before it is reported.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time that trusted validators have to respond before other peers get a transaction.
+const TRUSTED_HEAD_START: Duration = Duration::from_millis(500);
 /// The delay of a no-op that is probably not needed, because the round has passed.
 const NO_OP_DELAY: Duration = Duration::from_secs(1);
 /// The time in which a block must include a transaction whose peers are silent or disagree.
@@ -75,8 +77,11 @@ impl Outbox {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
             let reason = prevailing_reason(&sent.statuses, &self.peers, follower);
             let is_late = self.now >= sent.since + STATUS_TIMEOUT;
-            let all_responded =
-                self.peers.keys().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
+            let is_withheld = sent.is_withheld(self.now, &self.peers, follower);
+            let all_responded = self.peers.iter().all(|(link, peer)| {
+                matches!(sent.statuses.get(link), Some(Some(_)))
+                    || is_withheld && !peer.is_trusted(follower)
+            });
             if hooks.has_later(LaterFlaw::RefusalBelieved)
                 && let Some(error) = reason.clone()
             {
@@ -230,6 +235,18 @@ pub(super) fn count_validators(
 }
 
 impl Sent {
+    /// Whether only trusted validators get it for now, so that their refusal needs no confirmation.
+    pub(super) fn is_withheld(
+        &self,
+        now: Time,
+        peers: &BTreeMap<LinkId, Peer>,
+        follower: &Follower,
+    ) -> bool {
+        !self.is_exposed
+            && now < self.since + TRUSTED_HEAD_START
+            && peers.values().any(|peer| peer.is_trusted(follower))
+    }
+
     /// Whether the chain, now at `height`, has had enough blocks to include it.
     const fn has_missed_blocks(&self, height: Height) -> bool {
         height.0 >= self.height.0.saturating_add(MIN_MISSED_BLOCKS)

@@ -169,6 +169,39 @@ fn refusal_needs_a_no_op_unless_a_sole_validator_makes_it() {
     }
 }
 
+/// The usual game, in which the light node is also linked to a friend's full node.
+fn game_with_friend() -> Network {
+    let mut net = game();
+    net.start(1);
+    net.play(to_host(&net, 1));
+    net.run_for(SECOND);
+    net
+}
+
+#[test]
+fn sole_validators_refusal_needs_no_no_op_beside_another_peer() {
+    let mut net = game_with_friend();
+    let (start, nonce) = (net.now, account(&net).nonce);
+    let refusal = SubmitError::Refused(too_few(499, 500).into());
+    assert_eq!(net.operate(to_host(&net, 500)), Err(refusal));
+    assert!(net.now.since(start) < SECOND / 10);
+    net.run_for(SECOND);
+    assert_eq!(account(&net).nonce, nonce);
+    assert_eq!(net.hosts[LIGHT].unconfirmed, []);
+}
+
+#[test]
+fn silent_validator_delays_a_payment_through_a_friend_by_under_a_second() {
+    let mut net = game_with_friend();
+    let nonce = Nonce(account(&net).nonce.0 + 1);
+    let signed = net.light(LIGHT).presign(to_host(&net, 5), nonce, 1_000);
+    // The link is dead, which the light node has yet to notice.
+    let link = net.hosts[0].links.remove(&LIGHT).unwrap();
+    net.deliver(0, Event::LinkDown { link });
+    net.submit_light(Command::Submit(signed));
+    net.wait_until(SECOND, |net| account(net).nonce == nonce);
+}
+
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn refusal_without_a_quorum_is_unconfirmed_until_blocks_decide() {
