@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::allowance::{CHARGED_EMPTY_BLOCKS, Usage};
-use super::execute::{check_envelope, sender_account};
+use super::execute::{Execution, check_envelope, sender_account};
 use super::mempool::{Claim, Readiness};
 use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
@@ -83,18 +83,38 @@ impl Chain {
         time: BlockTime,
         transaction: &VerifiedTransaction,
     ) -> Result<(), Rejection> {
+        self.after_pending(tip, time, transaction.transaction()).transaction(transaction)
+    }
+
+    /// Like [`trial`](Self::trial), for an unsigned transaction. Its nonce and expiry are not checked.
+    pub(crate) fn dry_run(
+        &self,
+        tip: &BlockHash,
+        time: BlockTime,
+        transaction: &Transaction,
+    ) -> Option<Rejection> {
+        self.after_pending(tip, time, transaction).dry_run(transaction)
+    }
+
+    /// Begins a block with the sender's pending transactions that precede `transaction`.
+    fn after_pending(
+        &self,
+        tip: &BlockHash,
+        time: BlockTime,
+        transaction: &Transaction,
+    ) -> Execution<'_> {
         let mut block = self
             .next_block(tip, time)
             .or_else(|| self.next_block(&self.blocks.tip(), time))
             .expect("the finalized block is known");
-        let Transaction { sender, nonce, .. } = transaction.transaction();
+        let Transaction { sender, nonce, .. } = transaction;
         for earlier in
             self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce)
         {
             // Invalid ones are skipped, as they would be in the block itself.
             let _ = block.transaction(earlier);
         }
-        block.transaction(transaction)
+        block
     }
 
     /// The weight of a sender's pending transactions, which a [`trial`](Self::trial) executes.

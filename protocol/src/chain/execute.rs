@@ -339,6 +339,13 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
+    /// Like [`rejection_of`](Self::rejection_of), if the sender may lack an account.
+    pub(super) fn dry_run(&mut self, transaction: &Transaction) -> Option<Rejection> {
+        let account = self.writes.account(&transaction.sender.peer);
+        let missing = sender_account(account, &transaction.operation).err();
+        missing.or_else(|| self.rejection_of(transaction))
+    }
+
     /// Why the operation would be rejected, apart from nonce and expiry; `None` if it would not.
     pub(super) fn rejection_of(&mut self, transaction: &Transaction) -> Option<Rejection> {
         self.operate(&transaction.sender, &transaction.operation).err()

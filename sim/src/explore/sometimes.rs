@@ -131,6 +131,7 @@ const MORE_STATES: &[&str] = &[
     "requested share received",
     "validator recovered from amnesia",
     "light node found a validator",
+    "light node was polled with a refused command",
     // Budgets of links between honest nodes.
     "honest peer throttled: requests",
     "honest peer throttled: players",

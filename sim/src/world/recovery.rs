@@ -16,7 +16,7 @@ use bitcraps_protocol::node::Node;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
-use super::{MANY_NODES, World, contacts, exclusion, policies, probes, rollback};
+use super::{MANY_NODES, World, contacts, exclusion, policies, polling, probes, rollback};
 use crate::checks::{Check, Violation};
 use crate::config::{RunConfig, Script};
 use crate::plan::Roles;
@@ -71,6 +71,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
     world.pauses.end();
+    polling::require_cheap_refusals(world, &core)?;
     contacts::require_contacts(world, &core)?;
     exclusion::run(world, &mut core)?;
     rollback::run(world)

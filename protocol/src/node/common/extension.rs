@@ -12,9 +12,10 @@ use bytes::Bytes;
 use super::nights::NightMessage;
 use super::packet::PACKET_BYTES;
 use crate::block::Height;
-use crate::light::BlockLeaves;
+use crate::chain::Transaction;
+use crate::light::{BlockLeaves, Reason};
 use crate::time::Time;
-use crate::wire::{DecodeError, List, Text, decode, encode_exact};
+use crate::wire::{DecodeError, List, Text, decode, encode_exact, limits};
 
 /// The first byte of an extension. No other message starts with it.
 const TAG: u8 = 126;
@@ -23,9 +24,13 @@ const CAPABILITIES: u16 = 0;
 const ASK_LEAVES: u16 = 1;
 const LEAVES: u16 = 2;
 const NIGHT: u16 = 3;
+const ASK_DRY_RUN: u16 = 4;
+const DRY_RUN: u16 = 5;
 
 /// The capability of responding to [`Extension::AskLeaves`].
 pub(crate) const BLOCK_LEAVES: &str = "block-leaves";
+/// The capability of responding to [`Extension::AskDryRun`].
+pub(crate) const DRY_RUNS: &str = "dry-runs";
 /// The capability of responding to [`NightMessage::Ask`].
 pub(crate) const NIGHT_RECORDS: &str = "night-records";
 
@@ -33,6 +38,8 @@ const MAX_NAMES: usize = 64;
 const NAME_BYTES: usize = 32;
 /// The maximum size of encoded [`Names`].
 const NAMES_BYTES: usize = 1 + MAX_NAMES * (1 + NAME_BYTES);
+/// The maximum size of a request's number and a transaction.
+const ASK_DRY_RUN_BYTES: usize = 10 + limits::TRANSACTION_BYTES;
 /// The number of bytes that cost the sender's link a further unit of work.
 const BYTES_PER_WORK: usize = 4096;
 /// The minimum interval between probes. A throttled peer or a relay may drop one.
@@ -55,6 +62,10 @@ pub(crate) enum Extension {
     Night(NightMessage),
     /// A message of a later release.
     Unknown { kind: u16, body: Bytes },
+    /// Asks whether a transaction would be refused. It is unsigned, so nobody can submit it.
+    AskDryRun { request: u64, transaction: Box<Transaction> },
+    /// The response.
+    DryRun { request: u64, refusal: Option<Reason> },
 }
 
 impl Extension {
@@ -70,6 +81,10 @@ impl Extension {
             Self::AskLeaves(from) => (ASK_LEAVES, encode_exact(from)),
             Self::Leaves { from, page } => (LEAVES, encode_exact(&(from, page))),
             Self::Night(message) => (NIGHT, encode_exact(message)),
+            Self::AskDryRun { request, transaction } => {
+                (ASK_DRY_RUN, encode_exact(&(request, transaction)))
+            }
+            Self::DryRun { request, refusal } => (DRY_RUN, encode_exact(&(request, refusal))),
             Self::Unknown { kind, body } => (*kind, body.clone()),
         };
         encode_exact(&(TAG, kind, body))
@@ -84,6 +99,10 @@ impl Extension {
                 decode(&body, PACKET_BYTES).map(|(from, page)| Self::Leaves { from, page })
             }
             (TAG, NIGHT, body) => decode(&body, PACKET_BYTES).map(Self::Night),
+            (TAG, ASK_DRY_RUN, body) => decode(&body, ASK_DRY_RUN_BYTES)
+                .map(|(request, transaction)| Self::AskDryRun { request, transaction }),
+            (TAG, DRY_RUN, body) => decode(&body, PACKET_BYTES)
+                .map(|(request, refusal)| Self::DryRun { request, refusal }),
             (TAG, kind, body) => Ok(Self::Unknown { kind, body }),
             _ => Err(DecodeError::Undecodable),
         }
@@ -113,9 +132,13 @@ impl PeerCapabilities {
         self.names.as_ref().map(|names| names.iter().any(|it| **it == *name))
     }
 
+    pub(crate) fn is_probe_due(&self, now: Time) -> bool {
+        self.names.is_none() && self.next_probe <= now
+    }
+
     /// Whether a probe is due. If so, records it as sent.
     pub(crate) fn take_probe(&mut self, now: Time) -> bool {
-        let is_due = self.names.is_none() && self.next_probe <= now;
+        let is_due = self.is_probe_due(now);
         if is_due {
             self.next_probe = now + PROBE_INTERVAL;
         }
@@ -130,11 +153,25 @@ impl PeerCapabilities {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::chain::{Nonce, Operation, TableId};
+    use crate::identity::{Address, PeerId, ProofOfWork};
+    use crate::light::RejectReason;
 
     #[test]
     fn extension_encodings_are_unchanged() {
         let unknown = Extension::Unknown { kind: 300, body: Bytes::from_static(&[7, 8]) };
-        let golden: [(Extension, &[u8]); 5] = [
+        let transaction = Box::new(Transaction {
+            sender: Address { peer: PeerId([9; 32]), proof: ProofOfWork(1) },
+            nonce: Nonce(2),
+            expires: Height(3),
+            operation: Operation::Sit { table: TableId(4) },
+        });
+        let ask_dry_run = [&[0x7e, 4, 38, 7][..], &[9; 32], &[1, 2, 3, 3, 4]].concat();
+        let refusal = Some(Reason::of(&RejectReason::TooManyTables));
+        let golden: [(Extension, &[u8]); 8] = [
+            (Extension::AskDryRun { request: 7, transaction }, &ask_dry_run),
+            (Extension::DryRun { request: 7, refusal: None }, &[0x7e, 5, 2, 7, 0]),
+            (Extension::DryRun { request: 7, refusal }, &[0x7e, 5, 4, 7, 1, 1, 2]),
             (Extension::AskLeaves(Height(5)), &[0x7e, 1, 1, 5]),
             (Extension::Leaves { from: Height(5), page: None }, &[0x7e, 2, 2, 5, 0]),
             (Extension::listing(&[]), &[0x7e, 0, 1, 0]),

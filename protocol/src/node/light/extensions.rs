@@ -7,6 +7,7 @@ use crate::event::{Fault, LinkId};
 use crate::light::BlockLeaves;
 use crate::mesh::{Lane, Work};
 use crate::node::common::extension::{Extension, Names, base_cost};
+use crate::node::common::output::SubmissionId;
 use crate::node::common::packet::{CAPABILITY_PROBE, probe_in};
 use crate::time::Time;
 use crate::wire::signal::Probe;
@@ -41,7 +42,12 @@ impl LightNode {
         match Extension::decode(message) {
             Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
             Ok(Extension::Leaves { from, page }) => self.on_leaves(link, from, page.as_deref()),
-            Ok(Extension::AskLeaves(_)) => self.penalise(link, Fault::Unsolicited),
+            Ok(Extension::DryRun { request, refusal }) => {
+                self.outbox.on_dry_run(link, SubmissionId(request), refusal);
+            }
+            Ok(Extension::AskLeaves(_) | Extension::AskDryRun { .. }) => {
+                self.penalise(link, Fault::Unsolicited);
+            }
             Ok(Extension::Night(message)) => self.on_night_message(link, message),
             Ok(Extension::Unknown { .. }) => {}
             Err(malformed) => self.penalise(link, malformed.into()),

@@ -19,7 +19,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::common::chat::Messenger;
-use super::common::extension::{BLOCK_LEAVES, Extension};
+use super::common::extension::BLOCK_LEAVES;
 use super::common::mesh_io::mesh_input;
 use super::common::nights::Nights;
 use super::common::output::{LightEvent, LightOutput, QueryError, RequestId, SubmissionId};
@@ -487,8 +487,8 @@ impl LightNode {
                     self.output(LightOutput::Submitted { submission, answer });
                 }
                 outbox::Output::Probe(link) => _ = self.peer_supports(link, BLOCK_LEAVES),
-                outbox::Output::RequestLeaves(link, from) => {
-                    self.send(link, Lane::Control, true, Extension::AskLeaves(from).encode());
+                outbox::Output::Request(link, request) => {
+                    self.send(link, Lane::Control, true, request.encode());
                 }
                 outbox::Output::Report(event) => self.outputs.push_back(event),
                 outbox::Output::Notify(notice) => self.notify(notice),

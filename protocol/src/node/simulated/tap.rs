@@ -164,6 +164,8 @@ kinds!(CONTENT_KINDS, content_kind(Content) {
     "Capabilities" => Content::Extension(ExtensionMessage(Extension::Capabilities(_))),
     "AskLeaves" => Content::Extension(ExtensionMessage(Extension::AskLeaves(_))),
     "Leaves" => Content::Extension(ExtensionMessage(Extension::Leaves { .. })),
+    "AskDryRun" => Content::Extension(ExtensionMessage(Extension::AskDryRun { .. })),
+    "DryRun" => Content::Extension(ExtensionMessage(Extension::DryRun { .. })),
     "Night" => Content::Extension(ExtensionMessage(Extension::Night(_))),
     "UnknownExtension" => Content::Extension(ExtensionMessage(Extension::Unknown { .. })),
     else Content::Mesh(mesh) => mesh.kind(),

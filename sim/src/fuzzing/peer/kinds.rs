@@ -86,6 +86,8 @@ pub(super) const KINDS: &[(&str, &[Role])] = &[
     // Only a newcomer reads it, before it runs a node.
     ("Genesis", &[]),
     ("Night", PLAYERS),
+    ("AskDryRun", FULL),
+    ("DryRun", LIGHT),
 ];
 
 /// Returns the position of a kind in [`KINDS`].

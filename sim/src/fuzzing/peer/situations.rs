@@ -47,7 +47,7 @@ const fn private(situation: Situation) -> Situation {
     Situation { is_private: true, ..situation }
 }
 
-pub(super) const SITUATIONS: [Situation; 22] = [
+pub(super) const SITUATIONS: [Situation; 24] = [
     open("the usual game with a hostile guest", &[Validator, Light, Light], 2, hostile_guest),
     open("the usual game with a hostile full node", &[Validator, Full, Light], 1, hostile_server),
     private(open("a private game", &[Validator, Full, Light, Full], 1, latecomers)),
@@ -79,6 +79,8 @@ pub(super) const SITUATIONS: [Situation; 22] = [
     private(open("a game with approvals", &[Validator, Light, Light, Light], 2, approvals)),
     open("a crowded bucket of the state", &[Validator, Full, Light], 1, crowded_bucket),
     open("a tournament's record", &[Validator, Full, Light, Full], 1, night_records),
+    open("a guest's dry run at a hostile full node", &[Validator, Full, Light], 1, dry_run),
+    open("a hostile guest's dry run", &[Validator, Full, Light], 2, dry_run),
 ];
 
 const BUY_IN: Chips = Chips(600);
@@ -187,6 +189,21 @@ fn hostile_server(stage: &mut Stage) {
     );
     release(stage, 1, HOST, Bytes::from_static(&[126, 99, 1, 0]));
     release(stage, 1, HOST, Packet::AskGenesis.encode());
+}
+
+fn dry_run(stage: &mut Stage) {
+    stage.found(2);
+    start_night(stage);
+    stage.join(2, &[1]);
+    stage.play(2, &[Claim, Overdraw]);
+    stage.scene("a guest repeats a refused payment", "AskDryRun DryRun");
+    stage.play(2, &[Overdraw]);
+    stage.scene("its next operation is valid", "AskDryRun DryRun");
+    stage.play(2, &[Sit]);
+    stage.net.connect(2, HOST);
+    stage.scene("it also asks the host", "AskDryRun DryRun");
+    stage.wait(100);
+    stage.play(2, &[PassBet]);
 }
 
 fn latecomers(stage: &mut Stage) {

@@ -26,8 +26,12 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let mut setup = script.setup(1);
     setup.config.mesh.allowance.work = WORK;
     let full = &mut start(setup, &[])?;
-    responds(full, &["block-leaves", "directory", "night-records", "slices", "subscriptions"], rng)
-        .context("a full node")?;
+    responds(
+        full,
+        &["block-leaves", "directory", "dry-runs", "night-records", "slices", "subscriptions"],
+        rng,
+    )
+    .context("a full node")?;
     probes(full, Node::probe_capability, rng).context("a full node")?;
     let link = full.join(rng)?;
     full.send(link, &Wire::gossip(extension(u16::MAX, &[])))?;

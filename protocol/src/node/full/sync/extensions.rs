@@ -2,13 +2,16 @@
 
 use crate::event::{Fault, LinkId};
 use crate::mesh::{Lane, Work};
-use crate::node::common::extension::{BLOCK_LEAVES, Extension, NIGHT_RECORDS, Names, base_cost};
+use crate::node::common::extension::{
+    BLOCK_LEAVES, DRY_RUNS, Extension, NIGHT_RECORDS, Names, base_cost,
+};
 use crate::node::common::packet::CAPABILITY_PROBE;
 use crate::node::full::Node;
 use crate::time::Time;
 
 /// The capabilities that a full node lists on a link, and on a circuit.
-const ON_LINKS: &[&str] = &[BLOCK_LEAVES, "directory", NIGHT_RECORDS, "slices", "subscriptions"];
+const ON_LINKS: &[&str] =
+    &[BLOCK_LEAVES, "directory", DRY_RUNS, NIGHT_RECORDS, "slices", "subscriptions"];
 const ON_CIRCUITS: &[&str] = &[NIGHT_RECORDS, "slices"];
 
 impl Node {
@@ -51,7 +54,15 @@ impl Node {
             Ok(Extension::AskLeaves(from)) if self.mesh.peer(link).is_some() => {
                 self.serve_leaves(link, from);
             }
-            Ok(Extension::AskLeaves(_) | Extension::Leaves { .. }) => {
+            Ok(Extension::AskDryRun { request, transaction }) if self.mesh.peer(link).is_some() => {
+                self.serve_dry_run(link, request, &transaction);
+            }
+            Ok(
+                Extension::AskLeaves(_)
+                | Extension::Leaves { .. }
+                | Extension::AskDryRun { .. }
+                | Extension::DryRun { .. },
+            ) => {
                 self.penalise(link, Fault::Unsolicited);
             }
             Ok(Extension::Night(message)) => self.on_night_message(link, message),

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
 use crate::block::{Height, View};
-use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
+use crate::chain::{Nonce, Rejection, SignedTransaction, Transaction, TransactionId};
 use crate::consensus::branches::is_jump;
 use crate::consensus::{self, Decided, Message};
 use crate::event::{Action, CommandError, Fault, LinkId, RecordKey};
@@ -17,6 +17,7 @@ use crate::light::{
     Found, PushMessage, Reason, RejectReason, Request, Response, SubmitStatus, Unavailable,
 };
 use crate::mesh::{self, Lane, Work};
+use crate::node::common::extension::Extension;
 use crate::node::common::packet::{PACKET_BYTES, Packet};
 use crate::node::full::Node;
 use crate::wire::List;
@@ -223,6 +224,18 @@ impl Node {
             Err(Some(reject_reason)) => self.refuse_submission(link, id, &reject_reason),
             Err(None) => {}
         }
+    }
+
+    /// Responds whether a transaction would be refused, at the cost of a submission.
+    pub(super) fn serve_dry_run(&mut self, link: LinkId, request: u64, transaction: &Transaction) {
+        let pending = self.chain.pending_weight(&transaction.sender.peer);
+        self.charge(link, SUBMISSION_COST.max(pending / 2));
+        let rejection =
+            self.chain.dry_run(&self.consensus.tip().hash, self.wall_clock(), transaction);
+        // One that is merely too early would be accepted.
+        let rejection = rejection.filter(|rejection| !rejection.is_early());
+        let refusal = rejection.map(|rejection| Reason::of(&RejectReason::Rejected(rejection)));
+        self.send(link, Lane::Sync, true, Extension::DryRun { request, refusal }.encode());
     }
 
     /// Sends the proof that a transaction is final to the light nodes that submitted it.

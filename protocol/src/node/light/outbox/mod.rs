@@ -1,12 +1,13 @@
 //! A light node's transactions in flight. The outbox signs each with the next nonce, sends it to
 //! every peer, and tracks it until its result is known (`results.rs`, `refusals.rs`, `search.rs`,
-//! `effects.rs`).
+//! `effects.rs`). An operation that is likely to be refused is first tried unsigned (`dry_runs.rs`).
 //!
 //! The account is queried when there is something to sign and nothing is pending; later nonces
 //! count up from it. A transaction is signed only after its predecessor has been accepted by a peer
 //! or is resolved. This prevents nonce gaps, and gives peers of an older release, which never
 //! respond to transactions, one at a time.
 
+mod dry_runs;
 mod effects;
 mod refusals;
 mod results;
@@ -30,11 +31,12 @@ use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::ledger::Account;
 use crate::light::{Follower, Proven, Query};
-use crate::node::common::extension::{BLOCK_LEAVES, PeerCapabilities};
+use crate::node::common::extension::{BLOCK_LEAVES, Extension, PeerCapabilities};
 use crate::node::common::output::{LightEvent, QueryError, SubmissionId, SubmitError};
 use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
 use crate::time::Time;
 use crate::wire::limits;
+use dry_runs::{DryRuns, Verdict};
 use effects::Effects;
 use search::Search;
 use sent::{MAX_RESEND_INTERVAL, Report, Sent};
@@ -63,8 +65,8 @@ pub(crate) enum Output {
     RequestHeaders(LinkId),
     /// Ask a peer for its capabilities.
     Probe(LinkId),
-    /// Request the leaves of the blocks from this height on.
-    RequestLeaves(LinkId, Height),
+    /// Send a request to a peer that has the capability for it.
+    Request(LinkId, Extension),
     /// Report a refusal, or the result that follows an unconfirmed one.
     Report(LightEvent),
     /// Report whether a submission was accepted.
@@ -92,6 +94,7 @@ pub(crate) struct Outbox {
     queries: BTreeSet<Query>,
     effects: Effects,
     search: Search,
+    dry_runs: DryRuns,
     /// Why the last query failed, and when to start new ones.
     last_error: QueryError,
     query_at: Time,
@@ -114,6 +117,9 @@ pub(crate) struct Outbox {
     /// Simulates peers of an older release, which never respond to transactions.
     #[cfg(test)]
     pub(crate) ignores_statuses: bool,
+    /// Simulates peers of an older release, which have no capabilities.
+    #[cfg(test)]
+    pub(crate) ignores_capabilities: bool,
     next: SubmissionId,
     outputs: VecDeque<Output>,
 }
@@ -154,6 +160,7 @@ impl Outbox {
             queries: BTreeSet::new(),
             effects: Effects::default(),
             search: Search::default(),
+            dry_runs: DryRuns::default(),
             last_error: QueryError::TooSlow,
             query_at: now,
             headers_at: now,
@@ -165,6 +172,8 @@ impl Outbox {
             has_statuses: false,
             #[cfg(test)]
             ignores_statuses: false,
+            #[cfg(test)]
+            ignores_capabilities: false,
             next: SubmissionId(0),
             outputs: VecDeque::new(),
         }
@@ -178,7 +187,9 @@ impl Outbox {
 
     /// When to [`advance`](Self::advance) if nothing else happens.
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.is_busy().then(|| self.now + POLL_INTERVAL)
+        let poll = self.now + POLL_INTERVAL;
+        let pause = self.dry_runs.pause_until(self.now);
+        self.is_busy().then(|| pause.map_or(poll, |until| until.min(poll)))
     }
 
     pub(crate) fn poll(&mut self) -> Option<Output> {
@@ -389,18 +400,17 @@ impl Outbox {
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
-            let Some(Unsigned { operation, .. }) = self.unsigned.pop_front() else { return };
-            let created = (!operation.needs_account()).then(Account::default);
-            let Some(account) = account.or(created) else {
-                let answer = Err(SubmitError::Refused(Rejection::NoAccount.into()));
-                self.outputs.push_back(Output::Submitted(submission, answer));
-                continue;
-            };
-            if let Some(rejection) = self.unaffordable(&operation, &account, follower) {
-                let answer = Err(SubmitError::Refused(rejection.into()));
-                self.outputs.push_back(Output::Submitted(submission, answer));
-                continue;
+            let account = *account;
+            let Some(next) = self.unsigned.pop_front() else { return };
+            match self.check_unsigned(&next, account, follower) {
+                Verdict::Pending => return self.unsigned.push_front(next),
+                Verdict::Refused(error) => {
+                    self.outputs.push_back(Output::Submitted(submission, Err(error)));
+                    continue;
+                }
+                Verdict::Sign => {}
             }
+            let (operation, account) = (next.operation, account.unwrap_or_default());
             self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
             let (nonce, height) = (self.next_nonce(account.nonce), follower.height());
             // A refused operation that is repeated at the same height must be another transaction.
@@ -413,6 +423,24 @@ impl Outbox {
             let transaction = self.signer.sign(operation, nonce, height, lifetime);
             self.note_signed(&transaction);
             self.track(Sent::new(transaction, Report::Due(submission), self.now, height));
+        }
+    }
+
+    /// Decides whether an operation is worth signing.
+    fn check_unsigned(
+        &mut self,
+        next: &Unsigned,
+        account: Option<Account>,
+        follower: &Follower,
+    ) -> Verdict {
+        let rejection = match &account {
+            Some(account) => self.unaffordable(&next.operation, account, follower),
+            None => next.operation.needs_account().then_some(Rejection::NoAccount),
+        };
+        match (rejection, account) {
+            (Some(rejection), _) => Verdict::Refused(SubmitError::Refused(rejection.into())),
+            (None, Some(account)) => self.drive_dry_run(next, &account, follower),
+            (None, None) => Verdict::Sign,
         }
     }
 

@@ -115,6 +115,15 @@ impl Outbox {
         let rejection = error.rejection();
         let is_overload = error == SubmitError::Refused(CommandError::MempoolFull)
             || rejection == Some(&Rejection::NoRoom);
+        if sent.report == Report::Never && !is_overload {
+            // The no-op is invalid too, so no confirmation is about to come.
+            let slot = sent.slot();
+            let refused = self.sent.values_mut().filter(|other| other.slot() == slot);
+            for refusal in refused.filter_map(|other| other.refusal.as_mut()) {
+                refusal.report_at = self.now;
+            }
+            return self.fail(id, error);
+        }
         if !sent.is_exposed || sent.report == Report::Never {
             return self.fail(id, error);
         }
@@ -123,6 +132,7 @@ impl Outbox {
             // A no-op would find no room either. It is sent again, and other peers may accept it.
             return self.accept(id);
         }
+        self.dry_runs.on_refusal(self.now);
         let transaction = sent.transaction.transaction();
         if transaction.sender.peer != self.signer.peer() || !transaction.operation.needs_account() {
             // No no-op can replace a claim or another account's transaction.

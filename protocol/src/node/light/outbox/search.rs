@@ -12,7 +12,7 @@ use crate::block::Height;
 use crate::chain::Item;
 use crate::event::LinkId;
 use crate::light::BlockLeaves;
-use crate::node::common::extension::Names;
+use crate::node::common::extension::{Extension, Names};
 use crate::time::Time;
 
 /// The timeout for one request to one peer.
@@ -41,7 +41,11 @@ impl Outbox {
     /// Records a peer's capabilities. A search may have waited for them.
     pub(crate) fn on_capabilities(&mut self, now: Time, link: LinkId, names: Names) {
         #[cfg(test)]
-        let names = if self.ignores_statuses { Names::default() } else { names };
+        let names = if self.ignores_statuses || self.ignores_capabilities {
+            Names::default()
+        } else {
+            names
+        };
         let Some(peer) = self.peers.get_mut(&link) else { return };
         let is_first = peer.serves_leaves().is_none();
         peer.capabilities.set(names);
@@ -116,7 +120,8 @@ impl Outbox {
         let are_all_older = with(Some(false)).count() == self.peers.len();
         self.search.timeout =
             Some(self.now + if are_all_older { STATUS_TIMEOUT } else { REQUEST_TIMEOUT });
-        self.outputs.extend(self.search.link.map(|link| Output::RequestLeaves(link, from)));
+        let request = |link| Output::Request(link, Extension::AskLeaves(from));
+        self.outputs.extend(self.search.link.map(request));
         self.outputs.extend(with(None).map(Output::Probe));
     }
 

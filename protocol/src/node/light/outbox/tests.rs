@@ -6,6 +6,7 @@ use super::*;
 use crate::block::Header;
 use crate::identity::ProofOfWork;
 use crate::light::{Reason, RejectReason, SubmitStatus};
+use crate::node::common::extension::DRY_RUNS;
 use crate::testing::{Network, keypair, peer};
 
 /// The key of the light node. The four validators have the lower ones.
@@ -96,4 +97,48 @@ fn refusal_has_the_reason_that_most_validators_gave() {
         _ => None,
     });
     assert_eq!(reported, Some(SubmitError::Refused(too_few(500).into())));
+}
+
+#[test]
+fn dry_run_refuses_only_what_an_honest_peer_refuses() {
+    const REFUSES: Option<Option<u64>> = Some(Some(500));
+    const ACCEPTS: Option<Option<u64>> = Some(None);
+    const SILENT: Option<Option<u64>> = None;
+    // The responses of three validators and a friend, whether it is signed, and whether it waits.
+    for (responses, is_signed, waits) in [
+        ([REFUSES, REFUSES, REFUSES, REFUSES], false, false),
+        ([REFUSES, REFUSES, REFUSES, ACCEPTS], true, false),
+        ([SILENT, SILENT, SILENT, ACCEPTS], true, false),
+        ([REFUSES, REFUSES, SILENT, SILENT], false, true),
+        ([REFUSES, SILENT, SILENT, REFUSES], true, true),
+        ([SILENT, SILENT, SILENT, SILENT], true, true),
+    ] {
+        let nodes = [0, 1, 2, 4];
+        let mut rig = Rig::new(&nodes);
+        for node in nodes {
+            let Extension::Capabilities(names) = Extension::listing(&[DRY_RUNS]) else { panic!() };
+            rig.outbox.on_capabilities(rig.now, link(node), names);
+        }
+        rig.outbox.dry_runs.on_refusal(rig.now);
+        rig.advance(dry_runs::PAUSE);
+        assert_eq!(sent(&rig.pay(5, 7)), None);
+        for (node, response) in nodes.into_iter().zip(responses) {
+            rig.outbox.on_dry_run(link(node), SubmissionId(1), None);
+            if let Some(have) = response {
+                rig.outbox.on_dry_run(link(node), SubmissionId(0), have.map(reason));
+            }
+        }
+        let mut outputs = rig.advance(Duration::ZERO);
+        if waits {
+            assert!(outputs.is_empty(), "{responses:?}: {outputs:?}");
+            outputs = rig.advance(dry_runs::TIMEOUT);
+        }
+        let is_refused =
+            outputs.iter().any(|output| matches!(output, Output::Submitted(_, Err(_))));
+        assert_eq!(
+            (sent(&outputs).is_some(), is_refused),
+            (is_signed, !is_signed),
+            "{responses:?}"
+        );
+    }
 }

@@ -94,10 +94,15 @@ fn repeat_of_an_unconfirmed_payment_is_another_transaction() {
     let mut net = Network::with_light(500);
     net.play(to_host(&net, 1));
     net.run_for(SECOND);
+    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_capabilities = true;
     [2, 3].into_iter().for_each(|index| net.crash(index));
     // With all chips promised, the no-op is refused too, and the nonce stays free.
     net.operate(to_host(&net, 499)).unwrap();
-    (0..2).for_each(|_| assert!(net.operate(to_host(&net, 5)).is_err()));
+    for _ in 0..2 {
+        let start = net.now;
+        assert!(net.operate(to_host(&net, 5)).is_err());
+        assert!(net.now.since(start) < SECOND / 2, "it waits for a confirmation");
+    }
     let [first, second] = net.hosts[LIGHT].unconfirmed[..] else { panic!("two are unconfirmed") };
     assert_ne!(first, second);
 }
@@ -167,6 +172,25 @@ fn refusal_needs_a_no_op_unless_a_sole_validator_makes_it() {
         assert_eq!(account(&net).nonce.0, nonce.0 + no_ops);
         assert_eq!(net.hosts[LIGHT].unconfirmed, []);
     }
+}
+
+#[test]
+fn polling_with_a_refused_command_costs_one_no_op() {
+    let mut net = Network::with_light(500);
+    net.play(to_host(&net, 1));
+    net.run_for(SECOND);
+    let nonce = account(&net).nonce;
+    let refusal = SubmitError::Refused(too_few(499, 600).into());
+    assert_eq!(net.operate(to_host(&net, 600)), Err(refusal.clone()));
+    for _ in 0..20 {
+        let start = net.now;
+        assert_eq!(net.operate(to_host(&net, 600)), Err(refusal.clone()));
+        assert!(net.now.since(start) < SECOND / 10);
+    }
+    assert_eq!(account(&net).nonce.0, nonce.0 + 1);
+    assert_eq!(net.hosts[LIGHT].unconfirmed, []);
+    net.pay(0, LIGHT, 500);
+    net.play(to_host(&net, 600));
 }
 
 /// The usual game, in which the light node is also linked to a friend's full node.
@@ -252,6 +276,9 @@ fn player_without_chips_gets_plain_refusals() {
     net.play(to_host(&net, account(&net).balance.0));
     net.run_for(SECOND);
     assert_eq!(net.operate(to_host(&net, 5)), Err(SubmitError::Refused(too_few(0, 5).into())));
+    let start = net.now;
+    assert!(net.operate(Operation::CloseTable { table }).is_err());
+    assert!(net.now.since(start) < SECOND / 10);
     let late = Rejection::Table(TableError::WrongRound { current: net.round() });
     assert_eq!(
         net.operate(Operation::Roll { table, round }),
