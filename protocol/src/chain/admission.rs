@@ -140,6 +140,11 @@ impl Chain {
         self.mempool.readiness(peer) == Some(Readiness::Ready)
     }
 
+    /// Whether a sender has pending transactions, none of which is valid or merely early.
+    pub(crate) fn is_blocked(&self, peer: &PeerId) -> bool {
+        self.mempool.readiness(peer) == Some(Readiness::Blocked)
+    }
+
     /// Whether a sender's pending transactions wait for its allowance.
     pub(crate) fn is_paced(&self, peer: &PeerId) -> bool {
         self.mempool.readiness(peer) == Some(Readiness::Paced)

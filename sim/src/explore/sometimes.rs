@@ -130,6 +130,7 @@ const MORE_STATES: &[&str] = &[
     "key fork repaired",
     "requested share received",
     "validator recovered from amnesia",
+    "invalid command after recovery",
     "light node found a validator",
     "light node was polled with a refused command",
     // Budgets of links between honest nodes.

@@ -67,7 +67,9 @@ impl World {
                 let is_used = |(sender, nonce): &(PeerId, Nonce)| {
                     node.state().account(sender).is_some_and(|account| account.nonce >= *nonce)
                 };
-                !node.is_waiting(id) && self.contested.get(*id).is_none_or(is_used)
+                !node.is_waiting(id)
+                    && !node.is_replaced(id)
+                    && self.contested.get(*id).is_none_or(is_used)
             };
             if let Some(id) = self.places[index].commands.keys().find(is_lost) {
                 let message = format!("it has dropped command {} without a result", id.short());

@@ -16,7 +16,9 @@ use bitcraps_protocol::node::Node;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
-use super::{MANY_NODES, World, contacts, exclusion, policies, polling, probes, rollback};
+use super::{
+    MANY_NODES, World, contacts, exclusion, policies, polling, probes, rollback, withdrawals,
+};
 use crate::checks::{Check, Violation};
 use crate::config::{RunConfig, Script};
 use crate::plan::Roles;
@@ -63,6 +65,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     }
     require_room(world, &core)?;
     world.is_playing = false;
+    withdrawals::require_results(world, &core)?;
     policies::require_end_of_key_wait(world, &core)?;
     require_dice(world, &core)?;
     require_closed(world, &core)?;

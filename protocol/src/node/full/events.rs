@@ -95,7 +95,7 @@ impl Node {
             );
             let evicted = self.chain.evict_excess();
             if !is_changed && !is_sync_due && evicted.is_empty() {
-                if self.take_overdue_step() {
+                if self.take_overdue_step() || self.withdraw_invalid() {
                     continue;
                 }
                 break;
@@ -109,6 +109,7 @@ impl Node {
             self.consensus.deadline(),
             self.dice.deadline(),
             self.offer_deadline(),
+            self.pending.withdraw_at(),
             self.proposer.deadline(),
             self.sync.deadline(),
             self.messenger.deadline(),

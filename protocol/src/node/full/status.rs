@@ -128,7 +128,10 @@ impl Node {
         if reason.is_empty() {
             let invalid = || {
                 let why = self.pending_rejection()?;
-                Some(format!("a pending transaction has become invalid ({why}): cancel it"))
+                Some(format!(
+                    "a pending transaction has become invalid ({why}); withdrawing it takes a few \
+                     seconds, and needs one chip"
+                ))
             };
             let dice = self.dice_wait(self.now).map(|wait| wait.to_string());
             return dice.or_else(invalid).unwrap_or_default();

@@ -124,3 +124,20 @@ fn every_command_in_a_series_of_withdrawals_gets_a_result() {
     let failed = [first, second].map(|id| Notice::Failed { id, rejection: Rejection::Withdrawn });
     assert_eq!(failed.map(|it| net.hosts[0].notices.contains(&it)), [true, true]);
 }
+
+#[test]
+fn transaction_that_has_become_invalid_fails_with_its_reason_within_six_seconds() {
+    for validators in [1, 2] {
+        let mut net = Network::validators(validators).players(1).start();
+        let (chips, player) = (Chips(crate::testing::CHIPS), validators);
+        let id = transfer(&mut net, Nonce(3), player, chips, Height(1_000)).unwrap();
+        transfer(&mut net, Nonce(2), player, PAID, Height(1_000)).unwrap();
+        net.perform_actions(0);
+        let have = Chips(chips.0 - PAID.0);
+        let rejection = Rejection::InsufficientFunds { have, need: chips };
+        let failed = Notice::Failed { id, rejection };
+        assert!(!net.run_until(4 * SECOND, |net| net.hosts[0].notices.contains(&failed)));
+        net.wait_until(2 * SECOND, |net| net.hosts[0].notices.contains(&failed));
+        assert_eq!(net.node(0).state().account(&net.peer(0)).unwrap().nonce, Nonce(3));
+    }
+}

@@ -36,8 +36,8 @@ impl Node {
     }
 
     /// Returns why this node's oldest pending transaction has become invalid, if it has. It may
-    /// become valid again, so it stays pending until it expires, is replaced, or is
-    /// [withdrawn](Self::withdrawals).
+    /// become valid again, so it stays pending until it is replaced or
+    /// [withdrawn](Self::withdrawals). The node withdraws it after 5 s, if the account has a chip.
     pub fn pending_rejection(&self) -> Option<Rejection> {
         let own = self.signer.peer();
         let oldest = self.chain.waiting_of(&own).next().filter(|_| !self.chain.is_ready(&own))?;
@@ -65,6 +65,40 @@ impl Node {
     /// Returns whether a transaction is in this node's mempool.
     pub fn is_waiting(&self, id: &TransactionId) -> bool {
         self.chain.contains(id)
+    }
+
+    /// Returns whether a command has left the mempool for a pending transaction with its nonce.
+    #[cfg(feature = "simulation")]
+    pub fn is_replaced(&self, id: &CommandId) -> bool {
+        self.pending.displaced(id).is_some_and(|old| self.chain.rival_of(old).is_some())
+    }
+
+    /// Returns whether this node's account has pending transactions, of which none is valid.
+    #[cfg(feature = "simulation")]
+    pub fn is_blocked(&self) -> bool {
+        self.chain.is_blocked(&self.signer.peer())
+    }
+
+    /// Withdraws the local player's commands once all have been invalid for a while. Peers may
+    /// hold them, so only a block with their nonces lets them fail. Returns whether it was time to.
+    pub(super) fn withdraw_invalid(&mut self) -> bool {
+        let own = self.signer.peer();
+        if !self.pending.take_withdrawal(self.now, self.chain.is_blocked(&own)) {
+            return false;
+        }
+        let (finalized, time) = (self.chain.finalized().0, self.wall_clock());
+        let is_invalid = |pending: &&VerifiedTransaction| {
+            let result = self.chain.trial(&finalized, time, pending);
+            self.pending.has_command(&pending.id())
+                && result.is_err_and(|rejection| !rejection.is_early())
+        };
+        let invalid = self.chain.waiting_of(&own).filter(is_invalid);
+        let no_ops: Vec<_> = invalid.filter_map(|pending| self.signer.no_op_for(pending)).collect();
+        for no_op in no_ops {
+            // It is refused if the account has no chip, and then tried again later.
+            let _ = self.publish(no_op);
+        }
+        true
     }
 
     pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, CommandError> {

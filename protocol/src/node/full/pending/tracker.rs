@@ -18,6 +18,9 @@ pub(crate) const CONGESTED_SHARE: usize = 3;
 /// The maximum number of identities tracked for the rate limit on opening tables.
 const MAX_OPENERS: usize = 1024;
 
+/// How long the local player's commands stay pending while none of them is valid.
+const INVALID_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The initial interval between offers. It doubles after each offer; a final block resets it.
 const OFFER_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_OFFER_INTERVAL: Duration = Duration::from_secs(16);
@@ -43,6 +46,8 @@ pub(crate) struct Pending {
     relay_deferred: Bucket,
     offer_at: Time,
     offer_interval: Duration,
+    /// When to withdraw the own commands, while none of them is valid.
+    withdraw_at: Option<Time>,
 }
 
 impl Pending {
@@ -57,6 +62,7 @@ impl Pending {
             relay_deferred: Bucket::new(now, Rate { burst: 256, per_second: 32 }),
             offer_at: now,
             offer_interval: OFFER_INTERVAL,
+            withdraw_at: None,
         }
     }
 
@@ -90,6 +96,31 @@ impl Pending {
     pub(crate) fn add_command(&mut self, id: CommandId) {
         self.displaced.remove(&id);
         self.commands.insert(id);
+    }
+
+    pub(super) fn has_command(&self, id: &CommandId) -> bool {
+        self.commands.contains(id)
+    }
+
+    #[cfg(feature = "simulation")]
+    pub(super) fn displaced(&self, id: &CommandId) -> Option<&VerifiedTransaction> {
+        self.displaced.get(id).map(|(transaction, _)| transaction)
+    }
+
+    pub(crate) const fn withdraw_at(&self) -> Option<Time> {
+        self.withdraw_at
+    }
+
+    /// Runs the timer for invalid commands while the own account `is_blocked`. Returns whether it
+    /// has expired, and then restarts it.
+    pub(super) fn take_withdrawal(&mut self, now: Time, is_blocked: bool) -> bool {
+        if !is_blocked {
+            self.withdraw_at = None;
+            return false;
+        }
+        let is_due = self.withdraw_at.take_if(|at| *at <= now).is_some();
+        self.withdraw_at.get_or_insert(now + INVALID_TIMEOUT);
+        is_due
     }
 
     /// Stops tracking a command. Returns whether it was one of the local player's.
