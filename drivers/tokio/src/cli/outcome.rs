@@ -32,13 +32,50 @@ pub(super) async fn send(
     operation: OperationRequest,
     on_doubt: OnDoubt<'_>,
 ) -> Result<TransactionView, ClientError> {
+    let is_harmless = pays_nothing(&operation);
     let error = match client.submit(operation, false).await {
         Ok(view) => return Ok(view),
         Err(error) => error,
     };
     let Some(id) = open_id(&error) else { return Err(explain(error)) };
+    if is_harmless && let Some(refusal) = unconfirmed_refusal(&error, &id) {
+        return Err(refusal.into());
+    }
     on_doubt();
     Ok(keep_asking(&id, error, ASK_TIMEOUT, || client.played(&id, false)).await?.transaction)
+}
+
+/// Whether an operation is a move at the table that costs no chip, even if it is made twice.
+const fn pays_nothing(operation: &OperationRequest) -> bool {
+    matches!(
+        operation,
+        OperationRequest::Sit { .. }
+            | OperationRequest::Stand { .. }
+            | OperationRequest::TakeDown { .. }
+            | OperationRequest::SetWorking { .. }
+            | OperationRequest::Ready { .. }
+            | OperationRequest::PassDice { .. }
+            | OperationRequest::Roll { .. }
+            | OperationRequest::RequestRebuy { .. }
+            | OperationRequest::WithdrawRebuy { .. }
+    )
+}
+
+/// Words a refusal by a light node's peers for an operation that pays nothing. The node has waited
+/// for a confirmation already, and none may ever come.
+fn unconfirmed_refusal(error: &ClientError, id: &str) -> Option<RequestError> {
+    let ClientError::Refused(error) = error else { return None };
+    // With these causes nobody has refused it, and it may well be final.
+    let is_lost = error.cause.is(CauseCode::NONCE_USED) || error.cause.is(CauseCode::PEERS_SILENT);
+    if error.code != Code::Refused || is_lost {
+        return None;
+    }
+    let mut refusal = error.clone();
+    refusal.message = format!(
+        "{error}\nNo block has confirmed this refusal, but no payment is at stake. To find out \
+         later: bitcraps transaction {id}"
+    );
+    Some(refusal)
 }
 
 /// Waits until a transaction is final and, for a roll, settled.
@@ -155,6 +192,21 @@ mod tests {
 
     fn broken() -> ClientError {
         ClientError::Broken("closed".into())
+    }
+
+    #[test]
+    fn only_a_refusal_ends_the_wait_and_its_effect_stays_unknown() {
+        let id = "ab".repeat(32);
+        let worded = |code, cause| {
+            let error = RequestError::new(code, cause, "no").uncertain(id.parse().ok());
+            unconfirmed_refusal(&error.into(), &id)
+        };
+        let refusal = worded(Code::Refused, CauseCode::PEERS_REFUSED).unwrap();
+        assert_eq!(refusal.effect(), Effect::Unknown);
+        assert!(refusal.message.contains("no payment is at stake"), "{refusal}");
+        assert!(worded(Code::Refused, CauseCode::NONCE_USED).is_none());
+        assert!(worded(Code::Refused, CauseCode::PEERS_SILENT).is_none());
+        assert!(worded(Code::Halted, CauseCode::HALTED).is_none());
     }
 
     #[tokio::test]
