@@ -27,6 +27,7 @@ use crate::light::{
     FollowError, Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable,
     Verified,
 };
+use crate::mesh::Mesh;
 use crate::node::common::output::{LightOutput, QueryError, RequestId};
 use crate::node::common::packet::{Packet, READS_SLICES};
 use crate::receipt::{Receipt, Trust};
@@ -40,6 +41,9 @@ pub(super) const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(16);
 /// The timeout for one request to one peer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same for an account that a transaction waits for, if another peer can be asked. Four round
+/// trips are added.
+const ACCOUNT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The timeout for a query, across all peers.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum number of pending queries from the driver.
@@ -171,13 +175,22 @@ impl LightNode {
             }
             let Some(query) = self.queries.get_mut(&id) else { continue };
             let untried = self.peers.iter().filter(|(link, _)| !query.tried.contains(link));
+            let has_spare_peer = untried.clone().count() > 1;
             let next = untried.min_by_key(|(_, it)| it.query_turn).map(|(link, _)| *link);
             let is_over = now >= query.deadline;
             let awaits_end = pending_end.is_some_and(|end| end != id);
             match next.filter(|_| !is_over) {
                 Some(link) => {
                     let above = self.follower.height();
-                    query.request = Some((link, above, now + REQUEST_TIMEOUT));
+                    // Otherwise a host whose laptop has been closed delays a payment by seconds.
+                    let is_urgent = has_spare_peer
+                        && matches!(
+                            self.internal.get(&id),
+                            Some(Query::Entry(StateKey::Account(_)))
+                        );
+                    let timeout =
+                        if is_urgent { account_timeout(&self.mesh, link) } else { REQUEST_TIMEOUT };
+                    query.request = Some((link, above, now + timeout));
                     let requested = request_for(query.query, &self.follower);
                     query.asked = requested;
                     self.unicast(link, &Packet::AskLight(Request { above, subject: requested }));
@@ -491,6 +504,16 @@ impl LightNode {
             query.tried.remove(&link);
             query.request.take_if(|(target, ..)| *target == link);
         }
+    }
+}
+
+fn account_timeout(mesh: &Mesh, link: LinkId) -> Duration {
+    match mesh.peers().find(|peer| peer.link == link).and_then(|peer| peer.round_trip) {
+        // On a radio, a proof takes much longer than a round trip.
+        Some(round_trip) if !mesh.has_radio() => {
+            REQUEST_TIMEOUT.min(ACCOUNT_TIMEOUT + round_trip.saturating_mul(4))
+        }
+        Some(_) | None => REQUEST_TIMEOUT,
     }
 }
 

@@ -215,6 +215,19 @@ fn sole_validators_refusal_needs_no_no_op_beside_another_peer() {
 }
 
 #[test]
+fn silent_peer_delays_the_signing_of_a_payment_by_under_two_seconds() {
+    for silent in 0..4 {
+        let mut net = Network::with_light(500);
+        net.run_for(SECOND);
+        let link = net.hosts[silent].links.remove(&LIGHT).unwrap();
+        net.deliver(silent, Event::LinkDown { link });
+        net.submit_light(Command::Operate(to_host(&net, 100)));
+        let is_paid = net.run_until(2 * SECOND, |net| account(net).balance == Chips(400));
+        assert!(is_paid, "node {silent}: {:?}", net.hosts[LIGHT].submitted);
+    }
+}
+
+#[test]
 fn silent_validator_delays_a_payment_through_a_friend_by_under_a_second() {
     let mut net = game_with_friend();
     let nonce = Nonce(account(&net).nonce.0 + 1);
