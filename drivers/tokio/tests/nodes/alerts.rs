@@ -15,7 +15,7 @@ use crate::cli::{BITCRAPS, answer};
 use crate::cluster::{Cluster, block_until, free_place};
 use crate::http::blocking_get;
 use crate::process::Process;
-use crate::support::has;
+use crate::support::{FAKETIME_LIBRARY, has};
 
 const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/prometheus");
 
@@ -115,9 +115,9 @@ fn each_alert_fires_for_its_cause_and_for_nothing_else() {
 /// A program that runs nodes whose clock is three hours behind, and who date their backups by it.
 fn behind(directory: &Path) -> PathBuf {
     let path = directory.join("behind");
-    // `faketime` itself would stay as the parent, and signals would not reach the node.
+    let library = &*FAKETIME_LIBRARY;
     let script = format!(
-        "#!/bin/sh\nexport $(faketime -f -3h env | grep -E '^(LD_PRELOAD|FAKETIME)=')\n\
+        "#!/bin/sh\nexport LD_PRELOAD='{library}' FAKETIME=-3h\n\
          DONT_FAKE_MONOTONIC=1 exec {BITCRAPS} \"$@\"\n"
     );
     std::fs::write(&path, script).unwrap();

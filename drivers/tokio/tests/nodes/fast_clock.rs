@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::cli::command;
 use crate::cluster::{free_place, until};
 use crate::night::Terminal;
-use crate::support::has;
+use crate::support::{FAKETIME_LIBRARY, has};
 
 const HOUR_MS: u64 = 3_600_000;
 const WEEK: u64 = 7 * 24;
@@ -40,14 +40,11 @@ impl Laptop {
 
     fn start(&self, hours: u64, arguments: &[&str]) -> Terminal {
         self.set_clock(hours);
-        // `faketime` itself would stay as the parent, and signals would not reach the node.
-        let mut faketime = std::process::Command::new("faketime");
-        let library = faketime.args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]).output().unwrap();
         let home = self.directory.path().join("host");
         let mut command = command(&home, arguments);
         command
             .args(["--listen", &self.listen, "--web", "off", "--lan", "off", "--log", "warn"])
-            .env("LD_PRELOAD", String::from_utf8(library.stdout).unwrap().trim())
+            .env("LD_PRELOAD", &*FAKETIME_LIBRARY)
             .env("FAKETIME_TIMESTAMP_FILE", self.directory.path().join("clock"))
             .envs(["FAKETIME_CACHE_DURATION", "DONT_FAKE_MONOTONIC"].map(|name| (name, "1")));
         Terminal::attach("host", home, command)

@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, block_until};
 use crate::deadline::Deadline;
 use crate::http::blocking_get;
 use crate::process::Process;
-use crate::support::{dealt_validator, has};
+use crate::support::{FAKETIME_LIBRARY, dealt_validator, has};
 
 /// Starts a node that logs at the default level.
 fn start(home: &Path, variables: &[(&str, &str)]) -> Process {
@@ -208,9 +208,8 @@ fn right_clock_is_not_blamed_for_block_time_that_is_ahead() {
     if !has("faketime", "the test of a clock that was ahead") {
         return;
     }
-    let library = Command::new("faketime").args(["-m", "now", "printenv", "LD_PRELOAD"]).output();
-    let library = text(&library.unwrap().stdout);
-    let fast = [("LD_PRELOAD", library.trim()), ("FAKETIME", "+30d"), ("DONT_FAKE_MONOTONIC", "1")];
+    let library = FAKETIME_LIBRARY.as_str();
+    let fast = [("LD_PRELOAD", library), ("FAKETIME", "+30d"), ("DONT_FAKE_MONOTONIC", "1")];
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     let node = start(&home, &fast);

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use bitcraps_host::Identity;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
@@ -31,6 +32,18 @@ pub(crate) fn has(program: &str, what: &str) -> bool {
     }
     found
 }
+
+/// The library that fakes a clock, for `LD_PRELOAD`. The program `faketime` would stay as the
+/// parent, and signals would not reach the node.
+pub(crate) static FAKETIME_LIBRARY: LazyLock<String> = LazyLock::new(|| {
+    // It fails if a killed process with the same id has left its semaphore behind.
+    let mut outputs = (0..100).map(|_| {
+        Command::new("faketime").args(["-m", "now", "printenv", "LD_PRELOAD"]).output().unwrap()
+    });
+    let output = outputs.find(|output| output.status.success());
+    let output = output.expect("`faketime` fails: remove its files from /dev/shm");
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+});
 
 /// Returns whether sockets can bind 127.0.0.2 and above, and reports it if not. By default, macOS
 /// has only 127.0.0.1.

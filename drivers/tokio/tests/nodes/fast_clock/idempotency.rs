@@ -9,6 +9,7 @@ use tokio::time::{sleep, timeout};
 use super::{Laptop, MONTH, WEEK, stop, ticket};
 use crate::cluster::until;
 use crate::night::Terminal;
+use crate::process::send_sigterm;
 
 const WARNING: &str = "expired by this computer's clock alone";
 
@@ -94,10 +95,13 @@ async fn a_weekly_script_can_reuse_its_key_with_or_without_the_host() {
     for (hours, amount, strict) in [(WEEK, 6, "on"), (2 * WEEK, 7, "off")] {
         // Unlike `host`, `node` does not bring block time up to date first.
         let host = payers.start_host(hours, strict);
-        let [anna, ben] = payers.connected_guests(hours, strict).await;
+        let [mut anna, ben] = payers.connected_guests(hours, strict).await;
         let pay = |node| payers.pay(node, amount);
         tokio::try_join!(pay(&host), pay(&anna), pay(&ben)).unwrap();
-        tokio::join!(stop(host), stop(anna), stop(ben));
+        // Killed, she might lose her last block, and sign the offline payment with a used nonce.
+        send_sigterm(anna.process.id().unwrap());
+        anna.process.wait().await.unwrap();
+        tokio::join!(stop(host), stop(ben));
     }
 
     let anna = payers.guests[0].start(3 * WEEK, &["node", "--peers", &payers.host.listen]);
