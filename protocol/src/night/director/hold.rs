@@ -1,11 +1,35 @@
 //! The pauses that the director makes: a player's break, and a rest while players are away.
 
 use alloc::string::String;
+use core::mem;
 
 use super::{Action, BREAK_INTERVAL_MS, BREAK_MS, Director, REST_MS, Scene, Table, tournament};
 use crate::night::{Hold, HoldKind};
 
+/// A pause can be lost in a crash, but a table that has used up its pauses refuses every one.
+const PAUSE_ATTEMPTS: u8 = 3;
+
 impl Director {
+    /// Drops the hold of a table that is not paused. A rest is then waived if the host or the table
+    /// has ended it, or if the table cannot be paused.
+    pub(super) fn observe_hold(&mut self, table: &Table) {
+        let tonight = &mut self.tonight;
+        let is_rest = tonight.hold.as_ref().is_some_and(|hold| hold.kind == HoldKind::Rest);
+        let was_seen = mem::replace(&mut tonight.is_rest_seen, is_rest && table.is_paused);
+        if table.is_paused {
+            tonight.failed_pauses = 0;
+            return;
+        }
+        tonight.hold = None;
+        if is_rest && !tonight.is_hold_over {
+            tonight.failed_pauses += 1;
+            if was_seen || tonight.failed_pauses == PAUSE_ATTEMPTS {
+                tonight.is_rest_waived = true;
+                tonight.failed_pauses = 0;
+            }
+        }
+    }
+
     /// Resuming restarts the shooter's time, so there is one break per roll, however many ask.
     pub(super) fn may_have_break(&self, table: &Table, player: &str) -> bool {
         let next = &self.tonight.next_break;

@@ -109,6 +109,12 @@ struct Tonight {
     next_break: NextBreak,
     /// Whether a rest was ended although its players are still away.
     is_rest_waived: bool,
+    /// Whether this run of the program has seen the table paused for the current rest.
+    #[serde(skip)]
+    is_rest_seen: bool,
+    /// The number of rests in a row whose pause had no effect.
+    #[serde(skip)]
+    failed_pauses: u8,
     /// The player who ended a rest, for as long as they are present.
     plays_on: Option<String>,
     /// Whether breaks have been off, so that players must be told if they are on again.
@@ -411,12 +417,7 @@ impl Director {
             tonight.is_hold_over |=
                 tonight.hold.as_ref().is_some_and(|hold| hold.kind == HoldKind::Break);
         }
-        // The host has resumed, or the table has, or it has refused the pause.
-        if !table.is_paused
-            && let Some(hold) = tonight.hold.take()
-        {
-            tonight.is_rest_waived |= hold.kind == HoldKind::Rest && !tonight.is_hold_over;
-        }
+        self.observe_hold(table);
     }
 
     fn begin_night(&mut self, scene: &Scene) {

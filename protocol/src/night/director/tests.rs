@@ -270,6 +270,14 @@ fn rest_needs_everybody_with_bets_away_ignores_bots_and_ends_when_one_returns() 
 }
 
 #[test]
+fn rest_is_waived_after_three_refused_pauses() {
+    let mut night = Night::new(Settings::default());
+    *night.seat("anna") = Seat { is_away: true, has_bets: true, ..Seat::default() };
+    let steps = [(); 5].map(|()| night.director.handle(&night.scene, Input::Tick).unwrap());
+    assert_eq!(steps.concat(), [Action::Pause, Action::Pause, Action::Pause]);
+}
+
+#[test]
 fn rest_ends_when_a_player_moves_from_a_page_to_a_program() {
     let mut night = Night::resting();
     night.seat("anna").is_page = Some(false);

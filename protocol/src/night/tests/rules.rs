@@ -97,6 +97,15 @@ fn host_can_end_a_rest_which_frees_the_seats() {
 }
 
 #[test]
+fn rest_whose_pause_was_lost_in_a_crash_begins_again() {
+    let mut world = fair();
+    world.play(&ALL);
+    assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
+    world.chain.is_paused = false;
+    assert_eq!(world.restart(), [Action::Pause]);
+}
+
+#[test]
 fn end_of_a_break_gives_the_remaining_guest_no_roll() {
     let mut world = fair();
     world.play(&ALL);
