@@ -122,6 +122,7 @@ fn to_file(config: &Settings) -> String {
         ("remove_dealers", config.remove_dealers.value.into()),
         ("first_rules", or(config.first_rules.value, "auto")),
         ("strict_idempotency", config.strict_idempotency.value.into()),
+        ("withdraw_invalid", config.withdraw_invalid.value.into()),
         ("max_games", or(config.max_games.value, OFF)),
         ("session_timeout", or(config.session_timeout.value.map(|it| it.as_secs()), OFF)),
         ("max_bandwidth_mbps", or(config.max_bandwidth_mbps.value, OFF)),

@@ -128,10 +128,7 @@ impl Node {
         if reason.is_empty() {
             let invalid = || {
                 let why = self.pending_rejection()?;
-                Some(format!(
-                    "a pending transaction has become invalid ({why}); withdrawing it takes a few \
-                     seconds, and needs one chip"
-                ))
+                Some(format!("a pending transaction has become invalid ({why}): cancel it"))
             };
             let dice = self.dice_wait(self.now).map(|wait| wait.to_string());
             return dice.or_else(invalid).unwrap_or_default();

@@ -125,19 +125,41 @@ fn every_command_in_a_series_of_withdrawals_gets_a_result() {
     assert_eq!(failed.map(|it| net.hosts[0].notices.contains(&it)), [true, true]);
 }
 
+/// Submits `count` transfers, and then an earlier one that leaves too few chips for them.
+fn overdraw(net: &mut Network, player: usize, count: u64) -> Vec<Notice> {
+    let need = Chips(crate::testing::CHIPS / count);
+    let mut pay = |nonce, chips| transfer(net, Nonce(nonce), player, chips, Height(1_000)).unwrap();
+    let ids: Vec<_> = (0..count).map(|index| pay(3 + index, need)).collect();
+    pay(2, Chips(crate::testing::CHIPS - 1));
+    net.perform_actions(0);
+    let rejection = Rejection::InsufficientFunds { have: Chips(1), need };
+    ids.into_iter().map(|id| Notice::Failed { id, rejection: rejection.clone() }).collect()
+}
+
 #[test]
-fn transaction_that_has_become_invalid_fails_with_its_reason_within_six_seconds() {
-    for validators in [1, 2] {
+fn invalid_transactions_fail_with_their_reason_within_six_seconds_on_request() {
+    for (validators, count) in [(1, 1), (2, 1), (1, 40)] {
         let mut net = Network::validators(validators).players(1).start();
-        let (chips, player) = (Chips(crate::testing::CHIPS), validators);
-        let id = transfer(&mut net, Nonce(3), player, chips, Height(1_000)).unwrap();
-        transfer(&mut net, Nonce(2), player, PAID, Height(1_000)).unwrap();
-        net.perform_actions(0);
-        let have = Chips(chips.0 - PAID.0);
-        let rejection = Rejection::InsufficientFunds { have, need: chips };
-        let failed = Notice::Failed { id, rejection };
-        assert!(!net.run_until(4 * SECOND, |net| net.hosts[0].notices.contains(&failed)));
-        net.wait_until(2 * SECOND, |net| net.hosts[0].notices.contains(&failed));
-        assert_eq!(net.node(0).state().account(&net.peer(0)).unwrap().nonce, Nonce(3));
+        net.node_mut(0).set_withdraw_invalid(true);
+        let failures = overdraw(&mut net, validators, count);
+        let failed = |net: &Network| {
+            failures.iter().filter(|failure| net.hosts[0].notices.contains(failure)).count() as u64
+        };
+        assert!(!net.run_until(4 * SECOND, |net| failed(net) > 0));
+        net.wait_until(2 * SECOND, |net| failed(net) == count);
+        assert_eq!(net.node(0).state().account(&net.peer(0)).unwrap().nonce, Nonce(2 + count));
     }
+}
+
+#[test]
+fn invalid_transfer_waits_for_chips_by_default() {
+    let mut net = Network::validators(1).players(1).start();
+    let [Notice::Failed { id, .. }] = overdraw(&mut net, 1, 1)[..] else { panic!("one failure") };
+    net.run_for(MINUTE);
+    assert!(net.node(0).waiting_for().ends_with("cancel it"), "{}", net.node(0).waiting_for());
+    let refund = Operation::Transfer { to: net.address(0), amount: Chips(crate::testing::CHIPS - 1) };
+    net.execute(1, refund);
+    net.execute(1, Operation::Transfer { to: net.address(0), amount: Chips(1) });
+    let is_done = |notice: &Notice| matches!(notice, Notice::Done { id: done, .. } if *done == id);
+    net.wait_until(SECOND, |net| net.hosts[0].notices.iter().any(is_done));
 }

@@ -88,6 +88,16 @@ impl Net {
         }
     }
 
+    /// Follows a full node's advice to cancel a transaction that has become invalid.
+    fn cancel_invalid(&mut self, node: usize) {
+        let full = self.hosts[node].node().filter(|it| {
+            it.pending_rejection().is_some_and(|why| it.waiting_for().contains(&why.to_string()))
+        });
+        if let Some((_, no_op)) = full.and_then(|it| it.withdrawals().into_iter().next()) {
+            self.submit(node, Command::Submit(no_op));
+        }
+    }
+
     /// Runs until `is_done`, while the user of `node` submits each `next_move`.
     fn demand(
         &mut self,
@@ -103,6 +113,7 @@ impl Net {
                 for one in self.plan.honest() {
                     self.plan.honest().for_each(|other| self.connect(one, other));
                 }
+                self.cancel_invalid(node);
             }
             if is_done(self) || self.hosts[node].is_halted() {
                 return;

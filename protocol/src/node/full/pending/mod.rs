@@ -27,6 +27,18 @@ const OFFER_BATCH: usize = 64;
 /// The cost to a link of an accusation that proves nothing, which is slow to verify.
 const FALSE_ACCUSATION_COST: u64 = 50;
 
+/// Whether a vote on the validators has been overtaken, as by the end of its epoch.
+const fn is_obsolete(rejection: &Rejection) -> bool {
+    matches!(
+        rejection,
+        Rejection::NoSuchProposal
+            | Rejection::NotAValidator
+            | Rejection::BadChange(_)
+            | Rejection::AlreadyPreparing
+            | Rejection::NotApproved
+    )
+}
+
 impl Node {
     /// Returns this node's own pending transactions, each with a no-op that can be submitted to
     /// cancel it. Whichever of the two becomes final first excludes the other.
@@ -36,13 +48,20 @@ impl Node {
     }
 
     /// Returns why this node's oldest pending transaction has become invalid, if it has. It may
-    /// become valid again, so it stays pending until it is replaced or
-    /// [withdrawn](Self::withdrawals). The node withdraws it after 5 s, if the account has a chip.
+    /// become valid again, so it stays pending until it expires, is replaced, or is withdrawn: by
+    /// [the caller](Self::withdrawals) or [the node](Self::set_withdraw_invalid).
     pub fn pending_rejection(&self) -> Option<Rejection> {
         let own = self.signer.peer();
         let oldest = self.chain.waiting_of(&own).next().filter(|_| !self.chain.is_ready(&own))?;
         let result = self.chain.trial(&self.chain.finalized().0, self.wall_clock(), oldest);
         result.err().filter(|rejection| !rejection.is_early())
+    }
+
+    /// Sets whether the node withdraws any own command that has been invalid for 5 s, which needs
+    /// one chip. By default it withdraws only obsolete votes on the validators: a bet at a paused
+    /// table or a transfer that awaits a payout may still succeed.
+    pub const fn set_withdraw_invalid(&mut self, withdraws_all: bool) {
+        self.pending.withdraws_all = withdraws_all;
     }
 
     /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
@@ -80,23 +99,30 @@ impl Node {
     }
 
     /// Withdraws the local player's commands once all have been invalid for a while. Peers may
-    /// hold them, so only a block with their nonces lets them fail. Returns whether it was time to.
+    /// hold them, so only a block with their nonces lets them fail. Returns whether the timeout has
+    /// expired.
     pub(super) fn withdraw_invalid(&mut self) -> bool {
         let own = self.signer.peer();
         if !self.pending.take_withdrawal(self.now, self.chain.is_blocked(&own)) {
             return false;
         }
         let (finalized, time) = (self.chain.finalized().0, self.wall_clock());
-        let is_invalid = |pending: &&VerifiedTransaction| {
-            let result = self.chain.trial(&finalized, time, pending);
-            self.pending.has_command(&pending.id())
-                && result.is_err_and(|rejection| !rejection.is_early())
-        };
-        let invalid = self.chain.waiting_of(&own).filter(is_invalid);
-        let no_ops: Vec<_> = invalid.filter_map(|pending| self.signer.no_op_for(pending)).collect();
-        for no_op in no_ops {
+        let mut invalid = Vec::new();
+        for command in self.chain.waiting_of(&own) {
+            if self.pending.has_command(&command.id())
+                && let Err(rejection) = self.chain.trial(&finalized, time, command)
+                && (is_obsolete(&rejection) || self.pending.withdraws_all && !rejection.is_early())
+                && let Some(no_op) = self.signer.no_op_for(command)
+            {
+                invalid.push((command.clone(), no_op, rejection));
+            }
+        }
+        for (command, no_op, rejection) in invalid {
             // It is refused if the account has no chip, and then tried again later.
-            let _ = self.publish(no_op);
+            if self.publish(no_op).is_ok() {
+                // Deep in a queue, the mempool skips the trial and reports a cancellation.
+                self.pending.displace(command, rejection);
+            }
         }
         true
     }

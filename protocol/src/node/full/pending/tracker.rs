@@ -48,6 +48,8 @@ pub(crate) struct Pending {
     offer_interval: Duration,
     /// When to withdraw the own commands, while none of them is valid.
     withdraw_at: Option<Time>,
+    /// Whether commands that may become valid again are withdrawn too.
+    pub(super) withdraws_all: bool,
 }
 
 impl Pending {
@@ -63,6 +65,7 @@ impl Pending {
             offer_at: now,
             offer_interval: OFFER_INTERVAL,
             withdraw_at: None,
+            withdraws_all: false,
         }
     }
 
