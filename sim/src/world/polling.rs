@@ -44,9 +44,15 @@ pub(super) fn require_cheap_refusals(
     for poll in 0..POLLS {
         world.submit(player, Command::Operate(overdraft.clone()));
         let start_us = world.now.as_micros();
+        let mut has_sound_peers = true;
         Deadline::new(world, core, 0).wait(world, core, |world| {
+            has_sound_peers &= is_linked_only_to(world, core, player);
             world.is_waiting(player).then(|| format!("light node {player} does not refuse"))
         })?;
+        // A hostile peer that has returned can accept a dry run, or let it time out.
+        if !has_sound_peers {
+            return Ok(());
+        }
         nonces.insert(nonce_of(world, player));
         let took_us = world.now.as_micros() - start_us;
         if nonces.len() > 2 {
@@ -64,12 +70,15 @@ pub(super) fn require_cheap_refusals(
 
 /// Whether a node is an idle light node with an account, and linked only to the core.
 fn is_suitable(world: &World, core: &BTreeSet<usize>, node: usize) -> bool {
-    let pairs = world.network.pairs_of(node).iter().map(|pair| world.network.pair(*pair));
-    let mut ends = pairs.filter(|pair| pair.up).flat_map(|pair| pair.ends);
     world.light_node(node).is_some()
         && !world.is_waiting(node)
         && nonce_of(world, node).is_some()
-        && ends.all(|end| core.contains(&end))
+        && is_linked_only_to(world, core, node)
+}
+
+fn is_linked_only_to(world: &World, core: &BTreeSet<usize>, node: usize) -> bool {
+    let pairs = world.network.pairs_of(node).iter().map(|pair| world.network.pair(*pair));
+    pairs.filter(|pair| pair.up).flat_map(|pair| pair.ends).all(|end| core.contains(&end))
 }
 
 fn nonce_of(world: &World, node: usize) -> Option<Nonce> {

@@ -230,10 +230,16 @@ impl Node {
     pub(super) fn serve_dry_run(&mut self, link: LinkId, request: u64, transaction: &Transaction) {
         let pending = self.chain.pending_weight(&transaction.sender.peer);
         self.charge(link, SUBMISSION_COST.max(pending / 2));
+        // Without a signature, only the link proves the sender. A stranger could otherwise have
+        // costly operations executed in the name of a funded account.
+        if self.mesh.peer(link) != Some(transaction.sender.peer) {
+            return self.penalise(link, Fault::Unsolicited);
+        }
         let rejection =
             self.chain.dry_run(&self.consensus.tip().hash, self.wall_clock(), transaction);
-        // One that is merely too early would be accepted.
-        let rejection = rejection.filter(|rejection| !rejection.is_early());
+        // A signed transaction that is too early, or finds no room, would stay pending.
+        let rejection =
+            rejection.filter(|rejection| !rejection.is_early() && *rejection != Rejection::NoRoom);
         let refusal = rejection.map(|rejection| Reason::of(&RejectReason::Rejected(rejection)));
         self.send(link, Lane::Sync, true, Extension::DryRun { request, refusal }.encode());
     }

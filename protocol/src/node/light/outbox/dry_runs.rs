@@ -24,6 +24,8 @@ use crate::time::Time;
 const PASSES: u8 = 8;
 /// The time that peers have to list their capabilities and to respond.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
+/// The time that the remaining peers have once a refusal can be believed.
+pub(super) const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(100);
 /// The pause after a refusal. It keeps a client that polls within the peers' rate limits.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
 
@@ -33,7 +35,7 @@ pub(super) struct DryRuns {
     /// The number of further operations that get one.
     remaining: u8,
     not_before: Time,
-    /// That of the oldest unsigned operation.
+    /// The dry run in progress, for the oldest unsigned operation.
     current: Option<DryRun>,
 }
 
@@ -44,7 +46,6 @@ struct DryRun {
     statuses: Statuses,
 }
 
-/// What to do with an unsigned operation.
 pub(super) enum Verdict {
     Pending,
     Sign,
@@ -57,9 +58,10 @@ impl DryRuns {
         (self.remaining, self.not_before) = (PASSES, now + PAUSE);
     }
 
-    /// The end of the current pause.
-    pub(super) fn pause_until(&self, now: Time) -> Option<Time> {
-        (now < self.not_before).then_some(self.not_before)
+    /// The end of the current pause, or of the wait for responses.
+    pub(super) fn deadline(&self, now: Time) -> Option<Time> {
+        let deadline = self.current.as_ref().map_or(self.not_before, |run| run.timeout);
+        (now < deadline).then_some(deadline)
     }
 }
 
@@ -96,7 +98,7 @@ impl Outbox {
         let mut run = current.unwrap_or(DryRun { submission, timeout, statuses: Statuses::new() });
         run.statuses.retain(|link, _| self.peers.contains_key(link));
         self.send_dry_run(&mut run, next, account);
-        let verdict = self.judge(&run, follower);
+        let verdict = self.judge(&mut run, follower);
         match verdict {
             Verdict::Pending => self.dry_runs.current = Some(run),
             Verdict::Sign => self.dry_runs.remaining = self.dry_runs.remaining.saturating_sub(1),
@@ -122,9 +124,9 @@ impl Outbox {
         }
     }
 
-    /// Refuses an operation only if an honest peer has, so that a liar cannot censor it. One
-    /// acceptance is enough to sign it, because the others may be behind.
-    fn judge(&self, run: &DryRun, follower: &Follower) -> Verdict {
+    /// Refuses an operation if all peers have, or more validators than may be faulty. One acceptance
+    /// is enough to sign it, because the others may be behind.
+    fn judge(&self, run: &mut DryRun, follower: &Follower) -> Verdict {
         if run.statuses.values().any(|status| matches!(status, Some(Ok(())))) {
             return Verdict::Sign;
         }
@@ -132,12 +134,16 @@ impl Outbox {
         let is_awaited = self.peers.iter().any(|(link, peer)| {
             !has_refused(*link) && peer.capabilities.has(DRY_RUNS) != Some(false)
         });
+        let has_honest_refusal =
+            count_validators(&self.peers, follower, &has_refused) > follower.validators().faults();
+        let is_believed = has_honest_refusal || self.peers.keys().all(|link| has_refused(*link));
+        if has_honest_refusal {
+            // Otherwise one silent peer would delay every refusal by the whole timeout.
+            run.timeout = run.timeout.min(self.now + STRAGGLER_TIMEOUT);
+        }
         if is_awaited && self.now < run.timeout {
             return Verdict::Pending;
         }
-        let is_believed = self.peers.keys().all(|link| has_refused(*link))
-            || count_validators(&self.peers, follower, &has_refused)
-                > follower.validators().faults();
         match prevailing_reason(&run.statuses, &self.peers, follower) {
             Some(error) if is_believed => Verdict::Refused(error),
             Some(_) | None => Verdict::Sign,

@@ -188,8 +188,8 @@ impl Outbox {
     /// When to [`advance`](Self::advance) if nothing else happens.
     pub(crate) fn deadline(&self) -> Option<Time> {
         let poll = self.now + POLL_INTERVAL;
-        let pause = self.dry_runs.pause_until(self.now);
-        self.is_busy().then(|| pause.map_or(poll, |until| until.min(poll)))
+        let dry_run = self.dry_runs.deadline(self.now);
+        self.is_busy().then(|| dry_run.map_or(poll, |deadline| deadline.min(poll)))
     }
 
     pub(crate) fn poll(&mut self) -> Option<Output> {

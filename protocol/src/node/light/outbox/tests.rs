@@ -131,7 +131,9 @@ fn dry_run_refuses_only_what_an_honest_peer_refuses() {
         let mut outputs = rig.advance(Duration::ZERO);
         if waits {
             assert!(outputs.is_empty(), "{responses:?}: {outputs:?}");
-            outputs = rig.advance(dry_runs::TIMEOUT);
+            let wait = if is_signed { dry_runs::TIMEOUT } else { dry_runs::STRAGGLER_TIMEOUT };
+            assert!(rig.outbox.deadline().unwrap() <= rig.now + wait);
+            outputs = rig.advance(wait);
         }
         let is_refused =
             outputs.iter().any(|output| matches!(output, Output::Submitted(_, Err(_))));
