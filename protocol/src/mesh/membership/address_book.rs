@@ -4,6 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::Contact;
 use crate::identity::PeerId;
 use crate::link::{CloseReason, Endpoint, LinkId};
 use crate::rng::Rng;
@@ -19,6 +20,9 @@ pub(in crate::mesh) const ADDRESS_BOOK_BYTES: usize =
 
 /// Maximum endpoints per peer and transport.
 const PLACES_OF_ONE: usize = 4;
+
+/// Maximum endpoints that a light node keeps from one reporter.
+const PLACES_OF_REPORTER: usize = 32;
 
 /// The backoff after the first failure.
 const FIRST: Duration = Duration::from_millis(100);
@@ -88,8 +92,8 @@ pub(super) struct Entry {
     pub(super) peer: Option<PeerId>,
     /// Whether this node's driver discovered it.
     pub(super) is_own: bool,
-    /// In a light node's book, the link that named it first.
-    reporter: Option<LinkId>,
+    /// In a light node's book, the neighbour that named `peer` there.
+    reporter: Option<PeerId>,
     /// Whether a handshake has ever proven `peer` there.
     is_proven: bool,
     /// Whether the last link's handshake succeeded, so that its end is not a failed dial.
@@ -266,42 +270,53 @@ impl AddressBook {
 
     /// Like [`heard`](Self::heard), for a light node, to which no peer announces itself unasked.
     /// Stale or false reports must therefore not keep a true one out: each `reporter` has its own
-    /// places for a peer, and a new endpoint replaces one that has failed.
+    /// places, and can replace only its own endpoints.
     pub(super) fn reported(
         &mut self,
         now: Time,
-        endpoint: Endpoint,
-        peer: PeerId,
-        reporter: LinkId,
+        Contact { peer, endpoint }: Contact,
+        reporter: PeerId,
+        is_linked: impl Fn(PeerId) -> bool,
         rng: &mut Rng,
     ) {
-        if let Some(entry) = self.entries.get_mut(&endpoint) {
-            // The first report may have named a linked peer, whose endpoints are not dialled.
-            if !entry.is_own && !entry.is_proven {
-                entry.peer = Some(peer);
-            }
+        // Endpoints of linked peers are never dialled, and those of other players rarely.
+        let priority = |peer: Option<PeerId>| {
+            let unlinked = peer.filter(|peer| !is_linked(*peer));
+            unlinked.map(|peer| self.validators.contains(&peer))
+        };
+        let is_new = self.entries.get(&endpoint).is_none_or(|entry| {
+            !entry.is_own && !entry.is_proven && priority(entry.peer) < priority(Some(peer))
+        });
+        if !is_new || endpoint.transport == Endpoint::PAGE {
             return;
         }
-        if endpoint.transport == Endpoint::PAGE {
-            return;
+        let is_held = |(other, entry): &(&Endpoint, &Entry)| {
+            entry.reporter == Some(reporter) && !entry.is_own && **other != endpoint
+        };
+        let held = self.entries.iter().filter(is_held);
+        let of_peer = held.clone().filter(|(other, entry)| {
+            entry.peer == Some(peer) && other.transport == endpoint.transport
+        });
+        let is_idle = |(_, entry): &(&Endpoint, &Entry)| !matches!(entry.state, State::Linked { .. });
+        let replaced = if of_peer.clone().count() >= PLACES_OF_ONE {
+            Some(of_peer.filter(is_idle).find(|(_, entry)| entry.failures > 0))
+        } else if held.clone().count() >= PLACES_OF_REPORTER {
+            let worth = |entry: &Entry| (priority(entry.peer), entry.failures == 0);
+            let least = held.filter(is_idle).min_by_key(|(_, entry)| worth(entry));
+            Some(least.filter(|(_, entry)| worth(entry) < (priority(Some(peer)), true)))
+        } else {
+            None
+        };
+        match replaced {
+            Some(None) => return,
+            Some(Some((other, _))) => _ = self.entries.remove(&other.clone()),
+            None => {}
         }
-        let (mut places, mut failed) = (0, None);
-        for (other, entry) in &self.entries {
-            let is_same_source = entry.reporter == Some(reporter) && !entry.is_own;
-            if is_same_source && entry.peer == Some(peer) && other.transport == endpoint.transport {
-                places += 1;
-                if entry.failures > 0 && !matches!(entry.state, State::Linked { .. }) {
-                    failed = Some(other.clone());
-                }
-            }
+        if !self.knows(&endpoint) {
+            self.add(now, endpoint.clone(), Some(peer), false, rng);
         }
-        if places >= PLACES_OF_ONE {
-            let Some(failed) = failed else { return };
-            self.entries.remove(&failed);
-        }
-        self.add(now, endpoint.clone(), Some(peer), false, rng);
         if let Some(entry) = self.entries.get_mut(&endpoint) {
-            entry.reporter = Some(reporter);
+            (entry.peer, entry.reporter) = (Some(peer), Some(reporter));
         }
     }
 

@@ -195,15 +195,18 @@ impl Membership {
         }
     }
 
-    fn learn(&mut self, now: Time, from: LinkId, contacts: Vec<Contact>) {
+    pub(super) fn learn(&mut self, now: Time, from: LinkId, contacts: Vec<Contact>) {
         for Contact { peer, endpoint } in contacts {
             let is_own = peer == self.own || self.reachable.contains(&endpoint);
             if is_own || !self.is_shareable(&endpoint) {
                 continue;
             }
             if self.is_client {
+                let Some(reporter) = self.neighbours.get(&from).map(|it| it.peer) else { return };
                 self.look_around(now);
-                self.book.reported(now, endpoint, peer, from, &mut self.rng);
+                let is_linked = |peer| self.linked.contains_key(&peer);
+                let contact = Contact { peer, endpoint };
+                self.book.reported(now, contact, reporter, is_linked, &mut self.rng);
             } else {
                 // A large network repeats the same contacts thousands of times while it forms.
                 if self.book.peer_at(&endpoint).is_none() {

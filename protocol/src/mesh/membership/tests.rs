@@ -175,3 +175,30 @@ fn impostors_do_not_fill_a_light_nodes_links() {
     guest.tell(LinkId(0), &[(1, 1)]);
     assert_eq!(guest.run(SECOND)[..2], [0, 1]);
 }
+
+#[test]
+fn liar_cannot_relabel_a_validators_address() {
+    let mut guest = Guest::new(4, 2);
+    assert_eq!(guest.run(SECOND), [0, 1]);
+    guest.tell(LinkId(1), &[(2, 20)]);
+    guest.run(SECOND);
+    guest.tell(LinkId(0), &[(0, 20)]);
+    guest.running.insert(20, 2);
+    assert_eq!(guest.run(2 * CONNECT_TIMEOUT), [0, 1, 2]);
+}
+
+#[test]
+fn flood_of_invented_peers_displaces_no_address_of_another_reporter() {
+    let mut guest = Guest::new(4, 2);
+    guest.run(SECOND);
+    guest.tell(LinkId(1), &[(2, 20)]);
+    guest.run(2 * CONNECT_TIMEOUT);
+    for number in 0..1_000_u16 {
+        let [high, low] = number.to_be_bytes();
+        let endpoint = Endpoint { bytes: Bytes::from(vec![100 + high, low]), ..endpoint(0) };
+        let contact = Contact { peer: peer(100 + low % 100), endpoint };
+        guest.membership.learn(guest.now, LinkId(0), vec![contact]);
+    }
+    guest.running.insert(20, 2);
+    assert_eq!(guest.run(4 * CONNECT_TIMEOUT), [0, 1, 2]);
+}
