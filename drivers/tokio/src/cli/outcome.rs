@@ -18,6 +18,8 @@ const ASK_INTERVAL: Duration = Duration::from_millis(250);
 /// The notice for that time.
 pub(super) const ASKING: &str = "not known yet; asking again, so do not repeat it";
 
+const BALANCE_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Called when an outcome becomes uncertain.
 pub(super) type OnDoubt<'a> = &'a (dyn Fn() + Sync);
 
@@ -38,7 +40,10 @@ pub(super) async fn send(
         Err(error) => error,
     };
     let Some(id) = open_id(&error) else { return Err(explain(error)) };
-    if is_harmless && let Some(refusal) = unconfirmed_refusal(&error, &id) {
+    if is_harmless
+        && let Some(refusal) = unconfirmed_refusal(&error, &id)
+        && has_no_chips(client).await
+    {
         return Err(refusal.into());
     }
     on_doubt();
@@ -61,8 +66,13 @@ const fn pays_nothing(operation: &OperationRequest) -> bool {
     )
 }
 
-/// Words a refusal by a light node's peers for an operation that pays nothing. The node has waited
-/// for a confirmation already, and none may ever come.
+/// Whether the node cannot pay for the no-op that would confirm a refusal.
+async fn has_no_chips(client: &Client) -> bool {
+    let account = async { client.account(&client.status().await?.peer).await };
+    matches!(timeout(BALANCE_TIMEOUT, account).await, Ok(Ok(account)) if account.balance == 0)
+}
+
+/// Returns the error for an unconfirmed refusal of an operation that pays nothing.
 fn unconfirmed_refusal(error: &ClientError, id: &str) -> Option<RequestError> {
     let ClientError::Refused(error) = error else { return None };
     // With these causes nobody has refused it, and it may well be final.
