@@ -78,8 +78,8 @@ impl Consensus {
         let voters = tip.votes().map(|vote| vote.voter).filter(|voter| *voter != proposer);
         let mut links: Vec<LinkId> =
             voters.filter_map(|voter| self.sync.route_to(self.validators.peer(voter)?)).collect();
-        // The second request covers a faulty voter.
-        let count = if self.sync.has_radio { 1 } else { 2 };
+        // Nearly half of the voters may be faulty, and each response is a whole block.
+        let count = if self.sync.has_radio { 1 } else { self.validators.faults().clamp(2, 4) };
         for _ in 0..links.len().min(count) {
             // In a fixed order, the same faulty voters would be asked every time.
             let link = links.swap_remove(self.rng.below(links.len() as u64) as usize);
