@@ -51,6 +51,7 @@ impl Consensus {
                 && stated_highest(vote) < view
                 && stated_highest(vote) <= self.highest_view());
         !is_urgent
+            && !self.announces_own_turn(vote)
             && !self.is_stale(vote)
             && round.is_none_or(|it| it.has_room_for(vote))
             && !self.ignores(link, &Message::Vote(*vote))

@@ -54,7 +54,7 @@ pub(super) enum Ending {
 struct ViewLengths {
     /// Smoothed, by validator index.
     by_leader: Vec<Option<Duration>>,
-    /// What a leader counts as until it is measured.
+    /// The length of a leader that has not been measured.
     initial: Duration,
     /// The number of leaders whose views faulty validators can prolong.
     untrusted: usize,

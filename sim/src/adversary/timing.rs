@@ -82,7 +82,7 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
 /// The transactions that a validator keeps pending: one in the tip, and one for this view.
 const MAX_PENDING: usize = 2;
 
-/// What a held message must achieve just before the honest validators time out.
+/// The event that a held message is timed for, just before the honest validators time out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
     /// The proposal arrives, so that the notarization is late.

@@ -132,6 +132,7 @@ const MORE_STATES: &[&str] = &[
     "validator recovered from amnesia",
     "invalid command after recovery",
     "light node found a validator",
+    "next leader requested its notarization",
     "light node was polled with a refused command",
     // Budgets of links between honest nodes.
     "honest peer throttled: requests",

@@ -40,7 +40,7 @@ pub(super) struct Sync {
     /// [`wanted::WANTED`]; the least recently referenced is evicted.
     wanted: BTreeMap<BlockHash, Wanted>,
     /// Whether this node has a radio link, on which a duplicate block takes a long time.
-    has_radio: bool,
+    pub(super) has_radio: bool,
     /// The single outstanding request for finalized blocks.
     fetch: Option<Fetch>,
     turns: Turns,

@@ -4,12 +4,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::cluster::{context, genesis, key, machine};
+use super::cluster::{context, genesis, key, machine, vote};
 use super::guards::{closing, decided};
 use super::steps::{LINK, block, drain, first_proposal, leader, notarize, ready};
 use crate::block::{Closing, Header, Height, View};
 use crate::consensus::{
-    Block, Consensus, Decided, Input, Justification, Message, Output, Request, Status,
+    Block, Certificate, Consensus, Decided, Input, Justification, Message, Output, Request,
+    Statement, Status,
 };
 use crate::identity::Epoch;
 use crate::link::LinkId;
@@ -174,21 +175,69 @@ fn a_neighbour_that_serves_blocks_again_keeps_its_turn() {
     assert_eq!(requests(&claim(&mut node, HONEST)), []);
 }
 
+/// Validator `me` of four, with a link to each other one that is numbered by its index.
+fn linked(me: usize) -> Consensus {
+    let mut node = machine(4, me, Time::ZERO);
+    for index in (0..4).filter(|index| *index != me) {
+        let (link, peer) = (LinkId(index as u64), key(index).peer());
+        node.handle(Time::ZERO, Input::LinkUp { link, peer });
+    }
+    drain(&mut node);
+    node
+}
+
+/// The messages that a node sends to single validators after the vote `statement` of `voter`.
+fn sent_after(node: &mut Consensus, voter: usize, statement: Statement) -> Vec<(usize, Message)> {
+    node.handle_unrelayed_vote(node.now, LinkId(voter as u64), vote(voter, statement));
+    let sent = drain(node).into_iter().filter_map(|output| match output {
+        Output::Send { link, message } => Some((link.0 as usize, message)),
+        _ => None,
+    });
+    sent.collect()
+}
+
+#[test]
+fn next_leader_requests_the_notarization_and_the_block_behind_a_finalize_vote() {
+    let (view, block) = (View(1), first_proposal().block.hash());
+    let finalize = Statement::Finalize { view, block };
+    let request = |voter, request| (voter, Message::Request(request));
+    let notarization = Request::Notarization { at_least: view };
+    assert_eq!(sent_after(&mut linked(leader(3)), leader(4), finalize), []);
+    let mut node = linked(leader(2));
+    assert_eq!(sent_after(&mut node, leader(1), finalize), [request(leader(1), notarization)]);
+    for voter in [leader(3), leader(4)] {
+        assert_eq!(sent_after(&mut node, voter, notarize(voter, 1, block).statement), []);
+    }
+    assert_eq!(
+        sent_after(&mut node, leader(4), finalize),
+        [notarization, Request::Block { hash: block }].map(|asked| request(leader(4), asked))
+    );
+    assert_eq!(sent_after(&mut node, leader(4), finalize), [], "once per voter");
+}
+
+#[test]
+fn validator_that_has_timed_out_sends_the_notarization_to_the_next_leader() {
+    let notarization = notarized(first_proposal().block).notarization;
+    let message = Message::Certificate(Certificate::Notarization(notarization));
+    let push = Output::Send { link: LinkId(leader(2) as u64), message: message.clone() };
+    for has_timed_out in [false, true] {
+        let mut node = linked(leader(3));
+        if has_timed_out {
+            node.nullify();
+        }
+        let outputs = deliver(&mut node, LinkId(leader(1) as u64), message.clone());
+        assert_eq!(outputs.contains(&push), has_timed_out);
+    }
+}
+
 /// The validators from which validator `me` requests the first block, at the moment at which the
 /// votes of the three others notarize it.
 fn asked_for_unseen_block(me: usize, has_radio: bool) -> Vec<usize> {
-    let mut node = machine(4, me, Time::ZERO);
+    let mut node = linked(me);
     node.set_radio(has_radio);
-    let others = || (0..4).filter(|index| *index != me);
-    for index in others() {
-        node.handle(
-            Time::ZERO,
-            Input::LinkUp { link: LinkId(index as u64), peer: key(index).peer() },
-        );
-    }
     let hash = first_proposal().block.hash();
     let mut outputs = Vec::new();
-    for index in others() {
+    for index in (0..4).filter(|index| *index != me) {
         let vote = Message::Vote(notarize(index, 1, hash));
         outputs.extend(deliver(&mut node, LinkId(index as u64), vote));
     }

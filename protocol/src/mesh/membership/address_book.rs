@@ -297,7 +297,8 @@ impl AddressBook {
         let of_peer = held.clone().filter(|(other, entry)| {
             entry.peer == Some(peer) && other.transport == endpoint.transport
         });
-        let is_idle = |(_, entry): &(&Endpoint, &Entry)| !matches!(entry.state, State::Linked { .. });
+        let is_idle =
+            |(_, entry): &(&Endpoint, &Entry)| !matches!(entry.state, State::Linked { .. });
         let replaced = if of_peer.clone().count() >= PLACES_OF_ONE {
             Some(of_peer.filter(is_idle).find(|(_, entry)| entry.failures > 0))
         } else if held.clone().count() >= PLACES_OF_REPORTER {

@@ -157,7 +157,8 @@ fn invalid_transfer_waits_for_chips_by_default() {
     let [Notice::Failed { id, .. }] = overdraw(&mut net, 1, 1)[..] else { panic!("one failure") };
     net.run_for(MINUTE);
     assert!(net.node(0).waiting_for().ends_with("cancel it"), "{}", net.node(0).waiting_for());
-    let refund = Operation::Transfer { to: net.address(0), amount: Chips(crate::testing::CHIPS - 1) };
+    let refund =
+        Operation::Transfer { to: net.address(0), amount: Chips(crate::testing::CHIPS - 1) };
     net.execute(1, refund);
     net.execute(1, Operation::Transfer { to: net.address(0), amount: Chips(1) });
     let is_done = |notice: &Notice| matches!(notice, Notice::Done { id: done, .. } if *done == id);
