@@ -88,7 +88,7 @@ fn to_file(config: &Settings) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 39] = [
+    let settings: [(&str, Value); 40] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("listen_wait", or(config.listen_wait.value.map(|it| it.as_secs()), OFF)),
