@@ -15,11 +15,12 @@ use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
 use super::strategies::{rule, strategy};
-use super::{Act, Hostile, How, On, Rule, Strategy, forge};
+use super::{Act, Audience, Hostile, How, On, Rule, Strategy, forge};
 
 const PUNCTUAL: &str = "punctual-leader";
 const OVERDUE: &str = "overdue-leader";
 const HIDING: &str = "hide-transaction";
+const DELAYING: &str = "delay-next-leader";
 pub(super) const ADJACENT_PUNCTUAL: &str = "adjacent-punctual";
 pub(super) const ADJACENT_OVERDUE: &str = "adjacent-overdue";
 
@@ -77,6 +78,19 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
         "is an overdue leader right after the other hostile validators",
         How::Rules(OVERDUE_RULES),
     ),
+    strategy(
+        44,
+        DELAYING,
+        "is a punctual leader that sends its proposal to the next leader last",
+        How::Rules(&[
+            rule(On::Proposal, 1_000, HOLD),
+            rule(On::Notarize, 1_000, Act::Drop),
+            rule(On::Nullify, 1_000, Act::Drop),
+            // A finalization or a status would make the next leader request the notarization.
+            rule(On::Finalize, 1_000, Act::OnlyTo(Audience::AllButNextLeader)),
+            rule(On::Status, 1_000, Act::Drop),
+        ]),
+    ),
 ];
 
 /// The transactions that a validator keeps pending: one in the tip, and one for this view.
@@ -91,6 +105,10 @@ pub(crate) enum Goal {
     Notarization,
     /// The transaction reaches the leader, whose block is then notarized.
     Inclusion,
+    /// The proposal is notarized without the next leader, which stays one vote short.
+    PartialNotarization,
+    /// The proposal reaches the next leader, whose own block is then notarized.
+    NextNotarization,
 }
 
 /// A message that waits for the end of its view.
@@ -127,7 +145,11 @@ impl Hostile {
     /// Holds back its proposal or its transaction.
     pub(super) fn hold(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
         let Some(vote) = forge::vote_of(packet) else { return self.hide(now, outgoing) };
-        let goal = if is_overdue(self.following) { Goal::Arrival } else { Goal::Notarization };
+        let goal = match self.following {
+            DELAYING => Goal::PartialNotarization,
+            name if is_overdue(name) => Goal::Arrival,
+            _ => Goal::Notarization,
+        };
         self.followed("held a proposal until the timeout");
         self.replace_held(now, vote.view(), goal, outgoing);
     }
@@ -135,18 +157,28 @@ impl Hostile {
     /// Sends a transaction to all but the leader. Nobody relays it between linked validators.
     fn hide(&mut self, now: Time, outgoing: Outgoing) {
         let view = self.node().current_view();
+        let Some(rest) = self.send_to_voters(now, view, &outgoing) else { return };
+        // The leader gets only the first, because later nonces are useless without it.
+        if self.held.as_ref().is_none_or(|held| held.view != view) {
+            self.followed("hid a transaction from the leader");
+            self.replace_held(now, view, Goal::Inclusion, rest);
+        }
+    }
+
+    /// Sends a message to all but the leader of a view. Returns the leader's copy, if it is linked.
+    fn send_to_voters(&mut self, now: Time, view: View, outgoing: &Outgoing) -> Option<Outgoing> {
         let leader = self.forger.validators.peer(self.forger.validators.leader(view));
+        let mut rest = None;
         for (link, peer) in self.links.clone() {
             let message = outgoing.message.clone();
-            if Some(peer) != leader {
-                self.whisper(now, link, message);
-            } else if self.held.as_ref().is_none_or(|held| held.view != view) {
-                // The leader gets only the first, because later nonces are useless without it.
+            if Some(peer) == leader {
                 let to = To::Whisper { link, attempt: Attempt::default() };
-                self.followed("hid a transaction from the leader");
-                self.replace_held(now, view, Goal::Inclusion, Outgoing { to, message });
+                rest = Some(Outgoing { to, message });
+            } else {
+                self.whisper(now, link, message);
             }
         }
+        rest
     }
 
     fn replace_held(&mut self, now: Time, view: View, goal: Goal, outgoing: Outgoing) {
@@ -158,8 +190,11 @@ impl Hostile {
 
     /// Sends the held message, if its time has come.
     pub(super) fn release_held(&mut self, now: Time) {
-        if let Some(held) = self.held.take_if(|held| held.until <= now) {
+        let Some(held) = self.held.take_if(|held| held.until <= now) else { return };
+        if held.goal != Goal::PartialNotarization {
             self.inner[0].release(now, held.outgoing);
+        } else if let Some(rest) = self.send_to_voters(now, held.view.next(), &held.outgoing) {
+            self.replace_held(now, held.view, Goal::NextNotarization, rest);
         }
     }
 
@@ -192,7 +227,7 @@ impl Hostile {
     }
 
     /// Starts the honest validators' timers with a transaction: in each view if it hides them from
-    /// the leader, and otherwise in its own.
+    /// the leader, and otherwise in its own, and in the next if it delays that one's leader.
     pub(super) fn create_demand(&mut self, now: Time) {
         let view = self.node().current_view();
         if mem::replace(&mut self.demand_view, view) == view {
@@ -200,7 +235,8 @@ impl Hostile {
         }
         let leads = self.forger.member == Some(self.forger.validators.leader(view));
         let is_slow = self.rules.iter().any(|(strategy, _)| follows_timeout(strategy));
-        if !(self.hides_transactions() || is_slow && leads) {
+        let delays_leader = matches!(self.held(), Some((_, Goal::NextNotarization)));
+        if !(self.hides_transactions() || is_slow && leads || delays_leader) {
             return;
         }
         let node = &mut self.inner[0];

@@ -38,7 +38,12 @@ impl World {
 
     /// Returns the last moment at which a message reaches its goal; `None` until the timers run.
     fn release_time(&self, view: View, goal: Goal) -> Option<Time> {
-        let mut deadlines = self.view_deadlines(view);
+        let mut deadlines = match goal {
+            Goal::Arrival | Goal::Notarization | Goal::Inclusion => self.view_deadlines(view, None),
+            // The quorum can spare one vote, and a delayed leader has the shortest timeout.
+            Goal::PartialNotarization => self.view_deadlines(view, self.next_sound_leader(view)),
+            Goal::NextNotarization => self.view_deadlines(view.next(), None),
+        };
         deadlines.sort_unstable();
         let config = &self.run_config;
         let job = u64::from(config.offloading) * SIGNATURES_MICROS;
@@ -50,14 +55,14 @@ impl World {
                 deadlines.get(self.roles.byzantine.len())?,
                 usual_delay(&config.link.latency) + job,
             ),
-            Goal::Notarization => (deadlines.first()?, message + vote),
-            Goal::Inclusion => (deadlines.first()?, message + 2 * vote),
+            Goal::Notarization | Goal::PartialNotarization => (deadlines.first()?, message + vote),
+            Goal::Inclusion | Goal::NextNotarization => (deadlines.first()?, message + 2 * vote),
         };
         Some(Time::from_micros(deadline.as_micros().saturating_sub(lead_us + MARGIN_US)))
     }
 
     /// Returns when each sound validator that has reached a view gives it up.
-    fn view_deadlines(&self, view: View) -> Vec<Time> {
+    fn view_deadlines(&self, view: View, except: Option<usize>) -> Vec<Time> {
         let sound = self.checks.validating().iter().filter(|index| self.is_sound(**index));
         let deadline = |index: &usize| {
             let node = self.node(*index)?;
@@ -67,7 +72,15 @@ impl World {
                 Ordering::Greater => Some(self.now),
             }
         };
-        sound.filter_map(deadline).collect()
+        sound.filter(|index| Some(**index) != except).filter_map(deadline).collect()
+    }
+
+    /// Returns the first sound validator that leads after a view.
+    fn next_sound_leader(&self, view: View) -> Option<usize> {
+        let (validators, _) = self.node(*self.checks.validating().first()?)?.validators();
+        let later = (view.next().0..).take(validators.len());
+        let leaders = later.filter_map(|view| validators.peer(validators.leader(View(view))));
+        leaders.filter_map(|peer| self.node_of_peer(&peer)).find(|index| self.is_sound(*index))
     }
 }
 

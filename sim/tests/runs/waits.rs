@@ -65,3 +65,15 @@ fn leaders_that_follow_the_timeout_use_it_up_without_raising_it() {
         assert!(play["timing"]["to_final"]["p90_us"].as_u64().unwrap() > 400_000, "{play}");
     }
 }
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn leaders_that_delay_the_next_one_do_not_raise_the_timeout() {
+    let attack = "--strategy delay-next-leader --latency 5ms --rolls 30 --tables 1 --until 1s";
+    for network in ["--nodes 4 --byzantine 1", "--nodes 7 --byzantine 2"] {
+        let run = format!("run {network} {attack} --stand-in --clear --seed 3 --json");
+        let play = &Shell::new().expect(0, &run).json()["steady_play"];
+        assert_eq!(play["longest_timeout_us"], 250_000, "{network}");
+        assert!(play["longest_pause_us"].as_u64().unwrap() > 200_000, "{play}");
+    }
+}
