@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::Operation;
-use bitcraps_protocol::consensus::{Message, Statement};
+use bitcraps_protocol::consensus::{Message, Statement, Vote};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::mesh::Attempt;
@@ -21,6 +21,7 @@ const PUNCTUAL: &str = "punctual-leader";
 const OVERDUE: &str = "overdue-leader";
 const HIDING: &str = "hide-transaction";
 const DELAYING: &str = "delay-next-leader";
+const STALLING: &str = "stall-next-voter";
 pub(super) const ADJACENT_PUNCTUAL: &str = "adjacent-punctual";
 pub(super) const ADJACENT_OVERDUE: &str = "adjacent-overdue";
 
@@ -91,6 +92,17 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
             rule(On::Status, 1_000, Act::Drop),
         ]),
     ),
+    strategy(
+        44,
+        STALLING,
+        "is a punctual leader that sends one voter only its vote, and never the block",
+        How::Rules(&[
+            rule(On::Proposal, 1_000, HOLD),
+            rule(On::Notarize, 1_000, Act::Drop),
+            rule(On::Nullify, 1_000, Act::Drop),
+            rule(On::Answer, 1_000, Act::Drop),
+        ]),
+    ),
 ];
 
 /// The transactions that a validator keeps pending: one in the tip, and one for this view.
@@ -109,6 +121,8 @@ pub(crate) enum Goal {
     PartialNotarization,
     /// The proposal reaches the next leader, whose own block is then notarized.
     NextNotarization,
+    /// The proposal is notarized without one voter, which the next view's quorum needs.
+    NotarizationWithoutVoter,
 }
 
 /// A message that waits for the end of its view.
@@ -123,6 +137,11 @@ pub(super) struct Held {
 /// Whether a strategy is one of [`AGAINST_TIMEOUT`].
 pub(crate) fn follows_timeout(name: &str) -> bool {
     AGAINST_TIMEOUT.iter().any(|strategy| strategy.name == name)
+}
+
+/// The view whose leader is stalled as a voter in the view after `hostile`.
+const fn victims_view(hostile: View) -> View {
+    View(hostile.0 + 2)
 }
 
 fn is_overdue(name: &str) -> bool {
@@ -147,11 +166,28 @@ impl Hostile {
         let Some(vote) = forge::vote_of(packet) else { return self.hide(now, outgoing) };
         let goal = match self.following {
             DELAYING => Goal::PartialNotarization,
+            STALLING => {
+                self.announce_to_victim(now, vote);
+                Goal::NotarizationWithoutVoter
+            }
             name if is_overdue(name) => Goal::Arrival,
             _ => Goal::Notarization,
         };
         self.followed("held a proposal until the timeout");
         self.replace_held(now, vote.view(), goal, outgoing);
+    }
+
+    /// Makes one voter request the held block in vain, so that its retries have backed off by the
+    /// time that it needs the block.
+    fn announce_to_victim(&mut self, now: Time, vote: Vote) {
+        let validators = &self.forger.validators;
+        let victim = validators.peer(validators.leader(victims_view(vote.view())));
+        let message = self.forger.encode(Packet::Consensus(Message::Vote(vote)));
+        for (link, peer) in self.links.clone() {
+            if Some(peer) == victim {
+                self.whisper(now, link, message.clone());
+            }
+        }
     }
 
     /// Sends a transaction to all but the leader. Nobody relays it between linked validators.
@@ -191,10 +227,18 @@ impl Hostile {
     /// Sends the held message, if its time has come.
     pub(super) fn release_held(&mut self, now: Time) {
         let Some(held) = self.held.take_if(|held| held.until <= now) else { return };
-        if held.goal != Goal::PartialNotarization {
-            self.inner[0].release(now, held.outgoing);
-        } else if let Some(rest) = self.send_to_voters(now, held.view.next(), &held.outgoing) {
-            self.replace_held(now, held.view, Goal::NextNotarization, rest);
+        match held.goal {
+            Goal::PartialNotarization => {
+                if let Some(rest) = self.send_to_voters(now, held.view.next(), &held.outgoing) {
+                    self.replace_held(now, held.view, Goal::NextNotarization, rest);
+                }
+            }
+            Goal::NotarizationWithoutVoter => {
+                self.send_to_voters(now, victims_view(held.view), &held.outgoing);
+            }
+            Goal::Arrival | Goal::Notarization | Goal::Inclusion | Goal::NextNotarization => {
+                self.inner[0].release(now, held.outgoing);
+            }
         }
     }
 

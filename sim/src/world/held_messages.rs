@@ -39,7 +39,10 @@ impl World {
     /// Returns the last moment at which a message reaches its goal; `None` until the timers run.
     fn release_time(&self, view: View, goal: Goal) -> Option<Time> {
         let mut deadlines = match goal {
-            Goal::Arrival | Goal::Notarization | Goal::Inclusion => self.view_deadlines(view, None),
+            Goal::Arrival
+            | Goal::Notarization
+            | Goal::NotarizationWithoutVoter
+            | Goal::Inclusion => self.view_deadlines(view, None),
             // The quorum can spare one vote, and a delayed leader has the shortest timeout.
             Goal::PartialNotarization => self.view_deadlines(view, self.next_sound_leader(view)),
             Goal::NextNotarization => self.view_deadlines(view.next(), None),
@@ -55,7 +58,9 @@ impl World {
                 deadlines.get(self.roles.byzantine.len())?,
                 usual_delay(&config.link.latency) + job,
             ),
-            Goal::Notarization | Goal::PartialNotarization => (deadlines.first()?, message + vote),
+            Goal::Notarization | Goal::PartialNotarization | Goal::NotarizationWithoutVoter => {
+                (deadlines.first()?, message + vote)
+            }
             Goal::Inclusion | Goal::NextNotarization => (deadlines.first()?, message + 2 * vote),
         };
         Some(Time::from_micros(deadline.as_micros().saturating_sub(lead_us + MARGIN_US)))

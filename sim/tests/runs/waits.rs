@@ -68,10 +68,14 @@ fn leaders_that_follow_the_timeout_use_it_up_without_raising_it() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn leaders_that_delay_the_next_one_do_not_raise_the_timeout() {
-    let attack = "--strategy delay-next-leader --latency 5ms --rolls 30 --tables 1 --until 1s";
-    for network in ["--nodes 4 --byzantine 1", "--nodes 7 --byzantine 2"] {
-        let run = format!("run {network} {attack} --stand-in --clear --seed 3 --json");
+fn leaders_that_delay_the_next_view_do_not_raise_the_timeout() {
+    let flags = "--latency 5ms --rolls 30 --tables 1 --until 1s --stand-in --clear --seed 3 --json";
+    for network in [
+        "--nodes 4 --byzantine 1 --strategy delay-next-leader",
+        "--nodes 7 --byzantine 2 --strategy delay-next-leader",
+        "--nodes 4 --byzantine 1 --strategy stall-next-voter",
+    ] {
+        let run = format!("run {network} {flags}");
         let play = &Shell::new().expect(0, &run).json()["steady_play"];
         assert_eq!(play["longest_timeout_us"], 250_000, "{network}");
         assert!(play["longest_pause_us"].as_u64().unwrap() > 200_000, "{play}");
