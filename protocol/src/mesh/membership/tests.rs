@@ -108,7 +108,7 @@ impl Guest {
             }
             Output::Tell { link, message: MembershipMessage::Exchange(_) } => {
                 if let Some(node) = self.links.get(&link) {
-                    self.tell(link, &self.reports[node].clone());
+                    self.tell(link, &self.reports.get(node).cloned().unwrap_or_default());
                 }
             }
             Output::Tell { .. } => {}

@@ -27,18 +27,6 @@ const OFFER_BATCH: usize = 64;
 /// The cost to a link of an accusation that proves nothing, which is slow to verify.
 const FALSE_ACCUSATION_COST: u64 = 50;
 
-/// Whether a vote on the validators has been overtaken, as by the end of its epoch.
-const fn is_obsolete(rejection: &Rejection) -> bool {
-    matches!(
-        rejection,
-        Rejection::NoSuchProposal
-            | Rejection::NotAValidator
-            | Rejection::BadChange(_)
-            | Rejection::AlreadyPreparing
-            | Rejection::NotApproved
-    )
-}
-
 impl Node {
     /// Returns this node's own pending transactions, each with a no-op that can be submitted to
     /// cancel it. Whichever of the two becomes final first excludes the other.
@@ -58,10 +46,10 @@ impl Node {
     }
 
     /// Sets whether the node withdraws any own command that has been invalid for 5 s, which needs
-    /// one chip. By default it withdraws only obsolete votes on the validators: a bet at a paused
+    /// one chip. By default it withdraws only overtaken votes on the validators: a bet at a paused
     /// table or a transfer that awaits a payout may still succeed.
     pub const fn set_withdraw_invalid(&mut self, withdraws_all: bool) {
-        self.pending.withdraws_all = withdraws_all;
+        self.pending.set_withdraws_all(withdraws_all);
     }
 
     /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
@@ -111,7 +99,7 @@ impl Node {
         for command in self.chain.waiting_of(&own) {
             if self.pending.has_command(&command.id())
                 && let Err(rejection) = self.chain.trial(&finalized, time, command)
-                && (is_obsolete(&rejection) || self.pending.withdraws_all && !rejection.is_early())
+                && self.pending.withdraws(&rejection)
                 && let Some(no_op) = self.signer.no_op_for(command)
             {
                 invalid.push((command.clone(), no_op, rejection));
