@@ -351,7 +351,8 @@ impl Consensus {
             justification.allows_above(base, header.view, &header.parent)
                 && self.has_certified_parent(block)
         };
-        let (needed, wait) = match self.block_of_view().filter(may_stand) {
+        let proposal = self.block_of_view().filter(may_stand);
+        let (needed, wait) = match &proposal {
             Some(block) => (block.header.parent.hash, Duration::ZERO),
             // A block that was notarized just now is likely on its way.
             None => (self.tip().hash, self.pacemaker.reply_timeout() / 2),
@@ -360,6 +361,8 @@ impl Consensus {
             self.request_block(missing, wait);
             if self.may_still_propose() {
                 self.request_block_from_voters(missing);
+            } else if proposal.is_some() && self.signer.is_some() {
+                self.request_block_from_leader(missing);
             }
         }
     }

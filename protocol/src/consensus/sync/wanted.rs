@@ -2,10 +2,9 @@
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::mem;
 use core::time::Duration;
 
-use crate::block::BlockHash;
+use crate::block::{BlockHash, View};
 use crate::consensus::{Block, Consensus, Message, Output, Request};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
@@ -20,8 +19,8 @@ pub(super) struct Wanted {
     named: Time,
     /// The neighbour to ask first.
     first: Option<LinkId>,
-    /// Whether this node has asked voters for it as a leader.
-    has_asked_voters: bool,
+    /// The latest view that has needed it as an ancestor, and so has caused extra requests.
+    urgent_in: Option<View>,
     /// Neighbours that requested it from this node, and are sent it when it arrives.
     pub(super) asked_by: BTreeSet<LinkId>,
 }
@@ -52,8 +51,8 @@ impl Consensus {
             let Some(victim) = victim else { return };
             self.sync.wanted.remove(&victim);
         }
-        let (first, has_asked_voters, asked_by) = (None, false, BTreeSet::new());
-        let wanted = Wanted { ask_at, tries: 0, named, first, has_asked_voters, asked_by };
+        let (first, urgent_in, asked_by) = (None, None, BTreeSet::new());
+        let wanted = Wanted { ask_at, tries: 0, named, first, urgent_in, asked_by };
         self.sync.wanted.insert(hash, wanted);
     }
 
@@ -71,7 +70,7 @@ impl Consensus {
         let Some((wanted, tip)) = self.sync.wanted.get_mut(&hash).zip(self.highest.as_ref()) else {
             return;
         };
-        if mem::replace(&mut wanted.has_asked_voters, true) {
+        if wanted.urgent_in.replace(self.view) == Some(self.view) {
             return;
         }
         let proposer = self.validators.leader(tip.view);
@@ -83,6 +82,22 @@ impl Consensus {
         for _ in 0..links.len().min(count) {
             // In a fixed order, the same faulty voters would be asked every time.
             let link = links.swap_remove(self.rng.below(links.len() as u64) as usize);
+            let message = Message::Request(Request::Block { hash });
+            self.outputs.push_back(Output::Send { link, message });
+        }
+    }
+
+    /// Sends one extra request for an ancestor of the proposal to its leader, which must have it.
+    /// The usual requests may have backed off while the block's own proposer withheld it.
+    pub(in crate::consensus) fn request_block_from_leader(&mut self, hash: BlockHash) {
+        let Some(wanted) = self.sync.wanted.get_mut(&hash) else { return };
+        let is_new = wanted.urgent_in.replace(self.view) != Some(self.view);
+        // The first of the usual requests goes to the leader.
+        if !is_new || wanted.tries == 0 || self.sync.has_radio {
+            return;
+        }
+        let leader = self.validators.peer(self.validators.leader(self.view));
+        if let Some(link) = leader.and_then(|leader| self.sync.route_to(leader)) {
             let message = Message::Request(Request::Block { hash });
             self.outputs.push_back(Output::Send { link, message });
         }

@@ -9,8 +9,8 @@ use super::guards::{closing, decided};
 use super::steps::{LINK, block, drain, first_proposal, leader, notarize, ready};
 use crate::block::{Closing, Header, Height, View};
 use crate::consensus::{
-    Block, Certificate, Consensus, Decided, Input, Justification, Message, Output, Request,
-    Statement, Status,
+    Block, Certificate, Consensus, Decided, Input, Justification, Message, Notarization, Output,
+    Proposal, Request, Statement, Status,
 };
 use crate::identity::Epoch;
 use crate::link::LinkId;
@@ -186,6 +186,14 @@ fn linked(me: usize) -> Consensus {
     node
 }
 
+/// The notarization of the first block by all validators but `me`.
+fn notarized_without(me: usize) -> Notarization {
+    let hash = first_proposal().block.hash();
+    let others = (0..4).filter(|index| *index != me);
+    let votes: Vec<_> = others.map(|index| notarize(index, 1, hash)).collect();
+    Notarization::assemble(View(1), hash, votes.iter(), 3).unwrap()
+}
+
 /// The messages that a node sends to single validators after the vote `statement` of `voter`.
 fn sent_after(node: &mut Consensus, voter: usize, statement: Statement) -> Vec<(usize, Message)> {
     node.handle_unrelayed_vote(node.now, LinkId(voter as u64), vote(voter, statement));
@@ -217,8 +225,7 @@ fn next_leader_requests_the_notarization_and_the_block_behind_a_finalize_vote() 
 
 #[test]
 fn validator_that_has_timed_out_sends_the_notarization_to_the_next_leader() {
-    let notarization = notarized(first_proposal().block).notarization;
-    let message = Message::Certificate(Certificate::Notarization(notarization));
+    let message = Message::Certificate(Certificate::Notarization(notarized_without(leader(3))));
     let push = Output::Send { link: LinkId(leader(2) as u64), message: message.clone() };
     for has_timed_out in [false, true] {
         let mut node = linked(leader(3));
@@ -262,6 +269,21 @@ fn only_the_next_leader_asks_two_voters_for_its_parent_at_once() {
     assert_eq!(asked_for_unseen_block(leader(2), false), voters);
     assert_eq!(asked_for_unseen_block(leader(2), true).len(), 1, "on a radio link");
     assert_eq!(asked_for_unseen_block(leader(3), false), [0; 0]);
+}
+
+#[test]
+fn voter_asks_the_leader_for_a_parent_at_once_despite_earlier_requests() {
+    let (mut node, first) = (linked(leader(3)), first_proposal());
+    let request = Message::Request(Request::Block { hash: first.block.hash() });
+    let asked = sent_after(&mut node, leader(1), first.vote.statement);
+    assert_eq!(asked, [(leader(1), request.clone())]);
+    let why = Justification { parent: Some(notarized_without(leader(3))), skipped: None };
+    let block = block(2, &first.block.header, first.block.hash(), why);
+    let link = LinkId(leader(2) as u64);
+    let proposal = Proposal { vote: notarize(leader(2), 2, block.hash()), block };
+    let outputs = deliver(&mut node, link, Message::Proposal(proposal));
+    let extra = Output::Send { link, message: request };
+    assert_eq!(outputs.iter().filter(|output| **output == extra).count(), 1);
 }
 
 #[test]
