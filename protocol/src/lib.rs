@@ -133,6 +133,7 @@
 //! * [`wire`] defines encodings and limits; [`identity`] defines keys, proofs of work and
 //!   signatures.
 //! * `hooks` lets a simulator alter a node. Without the feature `simulation` it does nothing.
+//! * `self_check` helps components to check themselves in tests and simulations.
 //! * `compat` holds the deprecated items.
 //!
 //! A node's internal state machines (`Consensus`, `Mesh`, `Beacon`, `Chain`, `Session`) can be
@@ -155,7 +156,7 @@
 //! chain      observation
 //! consensus  ledger
 //! beacon     craps        keyring  mesh  record
-//! block      hooks        link_map session
+//! block      hooks        link_map self_check session
 //! identity   link
 //! choices    multiples    outputs  rng  time  wire
 //! ```
@@ -202,6 +203,8 @@ pub mod receipt;
 mod record;
 pub mod rng;
 pub mod seat;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub mod session;
 #[cfg(feature = "simulation")]

@@ -18,3 +18,4 @@ pub use crate::hooks::{
 pub use crate::mesh::simulated::LinkBudget;
 pub use crate::node::{Agreement, Heard, Incoming, Outgoing, Packet, To, counted_variants};
 pub use crate::observation::Observation;
+pub use crate::self_check::SelfCheckSchedule;

@@ -7,6 +7,9 @@
 //! This is a leader's policy, not a rule: it delays transactions, and makes no block invalid. Nodes
 //! derive allowances from the blocks and their times, so they nearly agree. A restart refills them.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 

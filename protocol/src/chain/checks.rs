@@ -2,6 +2,9 @@
 //! batch, and finished, which puts the verified transaction into the memo. Requests for the same
 //! bytes and signature share one check, and a check that anybody waits for is never cancelled.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 

@@ -7,6 +7,9 @@
 //!
 //! The caller verifies the certificates and reports only verified offers.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -4,6 +4,9 @@
 //! mempool is over a limit, the sender with the lowest [`Rank`] loses its highest nonce, so that
 //! eviction leaves no gap. Local commands and a validator's first few are never evicted.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -98,7 +101,7 @@ struct Rank {
 
 /// Totals over senders. Those within their reserved room do not count, so they cannot use up that
 /// of others.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Load {
     count: usize,
     weight: u64,

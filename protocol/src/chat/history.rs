@@ -1,5 +1,8 @@
 //! The latest messages of the most recently used rooms.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, VecDeque};
 
 use super::{Room, Words};

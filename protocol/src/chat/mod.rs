@@ -6,6 +6,8 @@
 //! cannot read.
 
 mod history;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg(test)]
 mod tests;
 

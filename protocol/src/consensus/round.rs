@@ -1,6 +1,9 @@
 //! The votes received for one view, and the certificates built from them. Votes are counted here
 //! and nowhere else.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 

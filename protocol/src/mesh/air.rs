@@ -129,8 +129,7 @@ impl Air {
             assert!(self.is_disturbed || expected == Some(&frame), "whole, once and in order");
             self.arrived[side] += 1;
         }
-        let (early, pieces, under_way) = it.held();
-        assert!(early < MAX_WINDOW && pieces <= FRAME_BYTES && under_way <= MAX_WINDOW);
+        assert_eq!(it.self_check(self.handed[side]), Ok(()));
     }
 
     /// Whether everything has arrived.

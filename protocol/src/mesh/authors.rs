@@ -1,5 +1,8 @@
 //! Per-author state for recent messages: route, replay window and rate limit.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;

@@ -10,6 +10,9 @@
 //! The receiver charges for each message of a batch, and unpacks the next one only when the upper
 //! layers have handled the previous one. A fault therefore discards the rest.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::mem;

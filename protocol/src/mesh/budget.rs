@@ -1,5 +1,8 @@
 //! Rate limits: integer token buckets.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use core::time::Duration;
 

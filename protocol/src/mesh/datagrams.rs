@@ -12,6 +12,9 @@
 //! A datagram carries at most one frame, so the window also limits the messages per round trip. It
 //! is scaled up on links with a long round trip, which would otherwise be too slow for gossip.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::mem;
@@ -133,13 +136,6 @@ impl Datagrams {
     /// The number of unacknowledged datagrams.
     pub(super) fn under_way(&self) -> usize {
         self.under_way.len()
-    }
-
-    /// The datagrams that arrived early, the bytes of the arriving frame, and the datagrams in
-    /// flight.
-    #[cfg(any(test, feature = "fuzzing"))]
-    pub(super) fn held(&self) -> (usize, usize, usize) {
-        (self.early.len(), self.frame.len(), self.under_way.len())
     }
 
     /// Bytes of everything queued, in flight or arriving.

@@ -1,5 +1,8 @@
 //! The outbound queue of one link, in lanes by priority.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 

@@ -1,5 +1,8 @@
 //! Neighbour announcements: the neighbour lists received from peers, and this node's own.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;

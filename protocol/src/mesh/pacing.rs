@@ -3,6 +3,9 @@
 //! Third parties decide how much a node has to relay. A link that nears its peer's limits therefore
 //! pauses, and messages wait in their lanes. It assumes that the peer has this node's allowance.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use super::Mesh;
 use super::batch::extra_frames;
 use super::budget::{Allowance, Meter, Rate};

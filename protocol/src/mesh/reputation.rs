@@ -5,6 +5,9 @@
 //! from it. Frames that fail to decrypt penalize only the address, because an on-path attacker
 //! could have altered them.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 use core::cmp::Ordering;

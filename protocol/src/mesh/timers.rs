@@ -1,5 +1,8 @@
 //! The links' timers. A node may have hundreds of links, so an expiry must not visit them all.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 

@@ -9,6 +9,9 @@
 //! A newcomer needs the genesis before it can run a node. The relay names a few members to it, and
 //! forwards its sealed request and their responses.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::ToString;
 use alloc::vec::Vec;

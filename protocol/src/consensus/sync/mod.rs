@@ -5,6 +5,8 @@
 //! trusted. If a neighbour is slow or does not respond, the next one is tried.
 
 mod finals;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod throttle;
 mod turns;
 mod wanted;

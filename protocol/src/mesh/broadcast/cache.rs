@@ -1,5 +1,8 @@
 //! A cache of recent messages, for peers that request them.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 

@@ -1,5 +1,8 @@
 //! Messages that were announced but have not arrived, and when to request them.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::mem;

@@ -15,6 +15,8 @@
 //! of any other publisher are skipped only if many are validators, and a few of those never.
 
 mod announcements;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeSet, VecDeque};

@@ -28,7 +28,7 @@ const PERIOD_MICROS: u64 = 500_000;
 pub(super) struct Validators(Vec<Shorthand>);
 
 /// Some of the validators.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Subset([u64; VALIDATORS.div_ceil(64)]);
 
 impl Validators {

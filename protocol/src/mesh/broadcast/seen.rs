@@ -1,5 +1,8 @@
 //! Deduplication of gossip messages, so that each is delivered once.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::collections::btree_map::Entry;

@@ -1,5 +1,8 @@
 //! The exchange of direct messages with one peer.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -19,6 +19,8 @@ pub(crate) mod cluster;
 mod conversation;
 mod correspondent;
 mod envelope;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg(test)]
 mod tests;
 

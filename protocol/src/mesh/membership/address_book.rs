@@ -1,5 +1,8 @@
 //! The address book: peers' endpoints and their redial backoff. This is HyParView's passive view.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -17,6 +17,8 @@ mod absentees;
 mod address_book;
 mod contacts;
 mod dialling;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg(test)]
 mod tests;
 

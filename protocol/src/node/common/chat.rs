@@ -2,6 +2,9 @@
 //!
 //! The node decides who may post at a table and which links a line goes to.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use super::signer::Signer;
 use crate::chain::TableId;
 use crate::chat::{Chat, Line, RateLimitError, Room, SignedLine, Verdict, Words};

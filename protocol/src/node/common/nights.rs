@@ -6,6 +6,8 @@
 //! lost records to a restored host. A full node follows a few further games for its peers.
 
 mod archive;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg(test)]
 mod tests;
 

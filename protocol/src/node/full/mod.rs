@@ -18,6 +18,8 @@ pub(super) mod pending;
 pub(super) mod privacy;
 mod proposer;
 mod receive;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod send;
 pub(super) mod setup;
 mod status;

@@ -9,6 +9,8 @@ mod nights;
 mod outbox;
 mod queries;
 mod receive;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod subscription;
 
 use alloc::collections::{BTreeMap, VecDeque};

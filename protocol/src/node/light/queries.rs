@@ -11,6 +11,9 @@
 //! A peer whose receipt may be of a redrawn roll must also prove the roll's table; see
 //! [`Settlement`].
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -4,6 +4,9 @@
 //! A peer is probed first, because an older release would treat a subscription as malformed. Its
 //! pushes then renew a lease. If the lease expires or a push is lost, the node subscribes again.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;

@@ -1,5 +1,8 @@
 //! The dossiers that a node holds, within a limit on their size.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 
 use crate::identity::PeerId;

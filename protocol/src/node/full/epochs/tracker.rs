@@ -149,6 +149,11 @@ impl Epochs {
         self.greetings.get(&link).copied()
     }
 
+    #[cfg(any(test, feature = "simulation"))]
+    pub(crate) fn greeted_links(&self) -> impl Iterator<Item = LinkId> {
+        self.greetings.keys().copied()
+    }
+
     /// Whether a peer can read messages of `epoch`.
     pub(crate) fn is_supported_by(&self, link: LinkId, epoch: Epoch) -> bool {
         epoch == Epoch(0) || self.greeting(link).is_some()

@@ -10,6 +10,8 @@
 
 mod job;
 mod parked;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod steps;
 
 use super::Node;

@@ -1,5 +1,8 @@
 //! Received transactions that wait for a signature check, in the order of arrival on each link.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 

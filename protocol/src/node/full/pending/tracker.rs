@@ -2,6 +2,9 @@
 //!
 //! The transactions themselves are in the chain's mempool.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;

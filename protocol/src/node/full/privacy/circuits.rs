@@ -13,6 +13,9 @@
 //! place of a node's own, and at their limit a new one replaces an old one. Otherwise the members
 //! that came first could shut all others out.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;

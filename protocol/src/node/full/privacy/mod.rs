@@ -7,6 +7,8 @@ mod circuits;
 mod key_sync;
 mod keys;
 pub(crate) mod members;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 
 use alloc::vec::Vec;
 

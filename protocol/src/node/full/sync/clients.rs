@@ -1,5 +1,8 @@
 //! The connected light nodes, their pending submissions, and admission control for new ones.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -4,6 +4,9 @@
 //! one, or a light node has asked, it asks its neighbours for theirs. Nodes never dial these
 //! endpoints, so they stay out of the mesh's address book. They are hints: nothing is signed.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -1,5 +1,8 @@
 //! Downloads a snapshot when the node is far behind, and verifies peers' offers, across epochs too.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 

@@ -9,6 +9,8 @@ mod leaves;
 mod nights;
 mod proofs;
 mod recovery;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod serve_light;
 pub(crate) mod snapshots;
 mod subscribers;

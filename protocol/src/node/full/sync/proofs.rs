@@ -1,6 +1,9 @@
 //! Answers light nodes' queries with headers and with proofs against the newest finalized state.
 //! Caches the encoded proofs that subscribers share.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;

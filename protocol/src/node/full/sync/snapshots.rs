@@ -4,6 +4,9 @@
 //! whenever the driver requests it. A snapshot is written to the journal once its
 //! block can be proved final. The next start does not re-execute the blocks below it.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;

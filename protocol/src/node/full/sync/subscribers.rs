@@ -3,6 +3,9 @@
 //! Nothing is queued for a subscriber. A push is built from the newest state when it is due and the
 //! link has room, so a slow subscriber skips states. Receipts come from the cache of recent rolls.
 
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -12,6 +12,8 @@ mod effects;
 mod refusals;
 mod results;
 mod search;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 mod sent;
 mod stored;
 #[cfg(test)]

@@ -1,0 +1,12 @@
+//! Checks that the shared allowance is within its capacity and its limit on debt.
+
+use super::Allowances;
+use crate::self_check::{Checked, ensure};
+
+impl Allowances {
+    pub(crate) fn self_check(&self) -> Checked {
+        let (shared, _) = self.shared;
+        ensure!((-32_000..=256_000).contains(&shared), "the shared allowance has {shared} bytes");
+        Ok(())
+    }
+}

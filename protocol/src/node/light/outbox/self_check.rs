@@ -1,0 +1,70 @@
+//! Checks the transactions in flight: their number, their peers and their timers.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::Outbox;
+use super::sent::{Report, Sent};
+use crate::light::Query;
+use crate::self_check::{Checked, OpenLinks, at_most, due_within, ensure};
+use crate::time::Time;
+
+const MAX_PENDING: usize = 64;
+
+impl Outbox {
+    pub(crate) fn self_check(&self, now: Time, open: &OpenLinks) -> Checked {
+        open.equal("an entry in the outbox", self.peers.keys().copied())?;
+        let is_awaited = |sent: &&Sent| matches!(sent.report, Report::Due(_) | Report::Accepted);
+        let awaited = self.unsigned.len() + self.sent.values().filter(is_awaited).count();
+        at_most("submissions without a result", awaited, MAX_PENDING)?;
+        at_most("remembered transactions", self.signed.len(), 2 * MAX_PENDING)?;
+        for unsigned in &self.unsigned {
+            let timeout = Duration::from_secs(20);
+            due_within("an unsigned operation's timeout", Some(unsigned.deadline), now, timeout)?;
+        }
+        for sent in self.sent.values() {
+            self.check_sent(now, sent, open)?;
+        }
+        self.check_submission_ids()?;
+        self.check_accounts()
+    }
+
+    /// The queries whose results it waits for, and does not start again.
+    pub(crate) fn awaited_queries(&self) -> impl Iterator<Item = &Query> {
+        self.queries.iter()
+    }
+
+    fn check_sent(&self, now: Time, sent: &Sent, open: &OpenLinks) -> Checked {
+        let links = sent.statuses.keys().chain(sent.proofs.keys());
+        open.include("a peer's response to a transaction", links.copied())?;
+        due_within("a transaction's resend", Some(sent.resend_at), now, Duration::from_secs(16))?;
+        let (sender, nonce) = sent.slot();
+        if sender == self.signer.peer() {
+            ensure!(nonce <= self.last_signed, "an own nonce in flight counts as never signed");
+        }
+        if sent.has_unique_nonce {
+            let rivals = self.sent.values().filter(|other| other.slot() == sent.slot());
+            ensure!(rivals.count() == 1, "a nonce of two transactions counts as unique");
+        }
+        Ok(())
+    }
+
+    fn check_submission_ids(&self) -> Checked {
+        let unsigned = self.unsigned.iter().map(|unsigned| unsigned.submission);
+        let mut ids =
+            Vec::from_iter(unsigned.chain(self.sent.values().filter_map(Sent::submission)));
+        ids.sort_unstable();
+        ids.push(self.next);
+        ensure!(ids.is_sorted_by(|id, next| id < next), "a submission's id is used twice");
+        Ok(())
+    }
+
+    fn check_accounts(&self) -> Checked {
+        for peer in self.accounts.keys() {
+            let is_needed = self.sent.values().any(|sent| sent.slot().0 == *peer)
+                || *peer == self.signer.peer() && !self.unsigned.is_empty();
+            ensure!(is_needed, "a proven account is kept without a transaction, and may be stale");
+        }
+        Ok(())
+    }
+}
