@@ -63,6 +63,13 @@ impl Seen {
 
     /// Records a message that arrived after `hops`.
     pub(super) fn note(&mut self, now: Time, id: MessageId, hops: Hops) -> Novelty {
+        let novelty = self.record(now, id, hops);
+        // A duplicate moves its message to the newer generation, and may fill that too.
+        self.turn_over();
+        novelty
+    }
+
+    fn record(&mut self, now: Time, id: MessageId, hops: Hops) -> Novelty {
         let sight = match self.newer.entry(id.body) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(place) => match self.older.remove(&id.body) {
@@ -70,7 +77,6 @@ impl Seen {
                 None => {
                     let pause = micros(self.pause);
                     place.insert(Sight { at: now, pause, hops, first: id.attempt, attempts: None });
-                    self.turn_over();
                     return Novelty::News;
                 }
             },
@@ -161,6 +167,17 @@ mod tests {
         assert_eq!(note(id(0, 0)), Novelty::News, "forgotten");
         assert_eq!(note(id(1, 99)), Novelty::News, "another attempt is another message");
         assert!(seen.newer.len() + seen.older.len() <= 8);
+    }
+
+    #[test]
+    fn repeating_old_messages_does_not_grow_the_generations() {
+        let mut seen = Seen::new(4, Duration::ZERO);
+        for newest in 0..100 {
+            for number in 0..=newest {
+                seen.note(Time::ZERO, id(0, number), Hops(0));
+                assert!(seen.newer.len() + seen.older.len() <= 8, "after {newest} messages");
+            }
+        }
     }
 
     #[test]
