@@ -233,14 +233,14 @@ impl Mesh {
         }
         self.outputs.push_back(Output::Misbehaved { link, peer, fault, response });
         self.close(now, link, CloseReason::Fault(fault));
-        let banned: Vec<LinkId> = match response {
-            Response::Banned(_) => {
-                let of_culprit = culprit.and_then(|culprit| self.linked.get(&culprit));
-                of_culprit.into_iter().flatten().copied().collect()
-            }
-            Response::AddressBanned(_) => self.links_of(&host).map(|(link, _)| link).collect(),
-            Response::Recorded | Response::Ignored | Response::Disconnected => Vec::new(),
-        };
+        let mut banned: Vec<LinkId> = Vec::new();
+        if matches!(response, Response::AddressBanned(_)) {
+            banned.extend(self.links_of(&host).map(|(link, _)| link));
+        }
+        // If both are banned at once, the response names only the address.
+        if let Some(culprit) = culprit.filter(|peer| self.reputation.refuses_peer(now, *peer)) {
+            banned.extend(self.linked.get(&culprit).into_iter().flatten());
+        }
         for link in banned {
             self.close(now, link, CloseReason::Banned);
         }

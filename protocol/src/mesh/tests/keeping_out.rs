@@ -7,7 +7,8 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::link::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response};
-use crate::mesh::cluster::{MTU, MeshCluster, NETWORK, mesh_on, peer, words};
+use crate::mesh::cluster::{MTU, MeshCluster, NETWORK, endpoint, mesh_on, peer, words};
+use crate::mesh::reputation::Host;
 use crate::mesh::{Access, Config, Culprit, Input, Lane, Mesh, Output, Rate};
 use crate::time::Time;
 
@@ -94,6 +95,23 @@ fn second_fault_bans_a_peer_temporarily() {
     cluster.pass(Duration::from_secs(61));
     cluster.join(0, 1);
     assert!(cluster.meshes[1].is_linked(peer(0)));
+}
+
+#[test]
+fn a_peer_that_is_banned_with_its_address_loses_its_links_from_other_addresses() {
+    let mut cluster = MeshCluster::new(2);
+    let (_, (_, link)) = cluster.join(0, 1);
+    cluster.connect(0, 1, LinkKind::Datagram, 510);
+    while cluster.links(1).len() < 2 {
+        assert!(cluster.step());
+    }
+    // One more fault bans both.
+    let (now, host, fault) = (cluster.now, Host::of(&endpoint(link)), Fault::Malformed);
+    for culprit in [Some(peer(0))].into_iter().chain([None; 8]) {
+        cluster.meshes[1].reputation.blame(now, culprit, &host, false, fault);
+    }
+    cluster.input(1, Input::Penalise { link, fault });
+    assert_eq!((cluster.meshes[1].bans().count(), cluster.links(1)), (2, vec![]));
 }
 
 #[test]
