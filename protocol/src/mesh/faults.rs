@@ -59,8 +59,11 @@ impl Reputation {
         let Faults { peers, hosts } = wire::decode(bytes, FAULTS_BYTES)?;
         let hosts = hosts.into_vec().into_iter();
         let hosts = hosts.map(|(endpoint, kept)| (Host::without_port(endpoint), kept));
-        add(&mut self.peers, peers.into_vec(), now, elapsed);
-        add(&mut self.hosts, hosts, now, elapsed);
+        // The operator may have allowed them since.
+        let access = self.access().clone();
+        let peers = peers.into_vec().into_iter().filter(|(peer, _)| !access.allows_peer(*peer));
+        add(&mut self.peers, peers, now, elapsed);
+        add(&mut self.hosts, hosts.filter(|(host, _)| !access.allows_host(host)), now, elapsed);
         Ok(())
     }
 }
@@ -128,6 +131,19 @@ mod tests {
         let mut after = Reputation::new(Access::default());
         after.recall(Time::ZERO, &before.encode(now), elapsed).unwrap();
         after
+    }
+
+    #[test]
+    fn a_restart_lifts_the_bans_of_newly_allowed_peers_and_addresses() {
+        let (mut before, now) = (Reputation::new(Access::default()), Time::ZERO);
+        for _ in 0..10 {
+            before.blame(now, Some(PEER), &host("10.0.0.1:80"), false, Fault::BadSignature);
+        }
+        assert_eq!(before.bans(now).count(), 2);
+        let allow = ["peer:*", "address:10.*"].map(|pattern| pattern.parse().unwrap()).into();
+        let mut after = Reputation::new(Access { allow, deny: Vec::new() });
+        after.recall(now, &before.encode(now), Duration::ZERO).unwrap();
+        assert_eq!(Vec::from_iter(after.bans(now)), []);
     }
 
     #[test]
