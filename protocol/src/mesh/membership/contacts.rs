@@ -154,6 +154,11 @@ impl Membership {
                 .push_back(Output::Tell { link, message: MembershipMessage::Exchanged(sample) });
             return self.outputs.push_back(Output::Close { link });
         }
+        if on_probation {
+            // The room is for the peer, with any other link that it has.
+            let others = self.neighbours.values_mut().filter(|other| other.peer == peer);
+            others.for_each(|other| other.probation = None);
+        }
         if self.exchange_at.is_none() {
             self.exchange_at = Some(now + EXCHANGE);
         }

@@ -335,6 +335,11 @@ impl Membership {
         self.linked.contains_key(&peer)
     }
 
+    fn links_to(&self, peer: PeerId) -> impl Iterator<Item = (LinkId, &Neighbour)> {
+        let links = self.neighbours.iter().filter(move |(_, neighbour)| neighbour.peer == peer);
+        links.map(|(link, neighbour)| (*link, neighbour))
+    }
+
     fn is_validator(&self) -> bool {
         self.absentees.is_validator(self.own)
     }
@@ -389,7 +394,12 @@ impl Membership {
                     is_sought || !it.absentees.is_validator(there.peer)
                 })
         };
-        let probation = (is_extra && !replaces).then(|| now + PROBATION);
+        let probation = if self.is_linked(peer) {
+            // A second link must not get a peer past the limit.
+            self.links_to(peer).find_map(|(_, neighbour)| neighbour.probation)
+        } else {
+            (is_extra && !replaces).then(|| now + PROBATION)
+        };
         self.refuse_at = self.refuse_at.into_iter().chain(probation).min();
         let (reachable, told) = (Vec::new(), Bucket::new(now, TOLD));
         let neighbour = Neighbour {
@@ -429,9 +439,10 @@ impl Membership {
         settled.filter(|it| !self.absentees.is_validator(it.peer)).count()
     }
 
-    /// Makes room for `peer`, if necessary by closing the link that `may_go` and has gone longest
-    /// without delivering anything new. A peer that needs its link keeps it while it is useful;
-    /// otherwise such peers would displace each other forever. Returns whether there is room.
+    /// Makes room for `peer`, if necessary by dropping the peer whose link `may_go` and has gone
+    /// longest without delivering anything new. A peer that needs its link keeps it while it is
+    /// useful; otherwise such peers would displace each other forever. Returns whether there is
+    /// room.
     fn make_room(
         &mut self,
         now: Time,
@@ -454,7 +465,9 @@ impl Membership {
         let Some(least) = candidates.iter().map(|(useful, _)| *useful).min() else { return false };
         candidates.retain(|(useful, _)| *useful == least);
         let chosen = self.rng.below(candidates.len() as u64) as usize;
-        self.outputs.push_back(Output::Close { link: candidates.swap_remove(chosen).1 });
+        let victim = self.neighbours.get(&candidates[chosen].1).expect("it is a neighbour").peer;
+        let links: Vec<LinkId> = self.links_to(victim).map(|(link, _)| link).collect();
+        self.outputs.extend(links.into_iter().map(|link| Output::Close { link }));
         true
     }
 

@@ -1,4 +1,4 @@
-//! The peers that a light node links with.
+//! The peers that a light node links with, and the limit on peers.
 
 use alloc::vec;
 
@@ -201,4 +201,32 @@ fn flood_of_invented_peers_displaces_no_address_of_another_reporter() {
     }
     guest.running.insert(20, 2);
     assert_eq!(guest.run(4 * CONNECT_TIMEOUT), [0, 1, 2]);
+}
+
+/// Connects these nodes to one that has room for one peer. Returns the links that it closes, if the
+/// last node declares on its first link that it `needs_link`.
+fn closed_links(nodes: &[u8], needs_link: bool) -> Vec<u64> {
+    let config = Config { links: 1, ..Config::default() };
+    let mut membership = Membership::new(peer(u8::MAX), &config, Rng::new([1; 32]));
+    for (link, node) in (0..).map(LinkId).zip(nodes) {
+        membership.handle(Time::ZERO, Input::Met { link, peer: peer(*node) });
+    }
+    if needs_link {
+        let first = nodes.iter().position(|node| Some(node) == nodes.last()).unwrap();
+        let message = MembershipMessage::Introduction { needs_link, reachable: List::default() };
+        membership.handle(Time::ZERO, Input::Told { link: LinkId(first as u64), message });
+    }
+    membership.handle(Time::ZERO + PROBATION, Input::Tick);
+    let closed = core::iter::from_fn(|| membership.poll()).filter_map(|output| match output {
+        Output::Close { link } => Some(link.0),
+        Output::Dial { .. } | Output::Tell { .. } => None,
+    });
+    closed.collect()
+}
+
+#[test]
+fn a_second_link_does_not_get_a_peer_past_the_limit() {
+    assert_eq!(closed_links(&[0, 1, 1], false), [1, 2], "the newcomer is refused");
+    assert_eq!(closed_links(&[0, 1, 1], true), [0], "the newcomer replaces one peer");
+    assert_eq!(closed_links(&[0, 0, 1], true), [0, 1], "a replaced peer loses all links");
 }
