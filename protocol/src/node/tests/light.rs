@@ -270,6 +270,7 @@ fn a_light_nodes_transaction_withdrawn_in_time_is_never_executed() {
     };
     net.wait_until(MINUTE, failed);
     assert_eq!(net.chips(LIGHT), 500);
+    assert_eq!(net.node(0).self_check(), Ok(()), "it no longer counts against the light node");
     net.play(pay(&net, 500));
 }
 

@@ -262,7 +262,10 @@ impl Node {
         displaced: Option<(TransactionId, Rejection)>,
     ) {
         let (Some(old), Some((id, rejection))) = (old, displaced) else { return };
-        if rejection != Rejection::Withdrawn {
+        if rejection == Rejection::Withdrawn {
+            // No later event concerns it here. If it becomes final, its light node asks again.
+            self.sync.forget_submission(&id);
+        } else {
             self.report_dropped_to_clients(&id, &RejectReason::Rejected(rejection.clone()));
         }
         if self.pending.displace(old, rejection) {

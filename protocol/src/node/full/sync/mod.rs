@@ -22,7 +22,9 @@ use core::cmp::Ordering;
 
 use super::Node;
 use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Chain, Offer, PartAnswer, PartId, Slot, State, TableId, Transaction, download};
+use crate::chain::{
+    Chain, Offer, PartAnswer, PartId, Slot, State, TableId, Transaction, TransactionId, download,
+};
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
@@ -128,6 +130,11 @@ impl StateSync {
 
     pub(super) fn is_light_link(&self, link: LinkId) -> bool {
         self.clients.contains(link)
+    }
+
+    /// Stops counting a transaction against the light nodes that submitted it, without a report.
+    pub(super) fn forget_submission(&mut self, id: &TransactionId) {
+        self.clients.resolve(id);
     }
 
     /// Whether the load would allow a light node's submission after `ahead` others.
