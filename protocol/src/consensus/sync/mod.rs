@@ -372,6 +372,8 @@ impl Link {
 
 impl Consensus {
     pub(super) fn on_link_up(&mut self, link: LinkId, peer: PeerId, is_authenticated: bool) {
+        // After a greeting, a link comes up a second time.
+        self.sync.set_status(link, None);
         self.sync.links.insert(link, Link::new(peer, is_authenticated, self.now));
         self.sync.demote(link);
         if let Some(index) = self.validator_on(link) {

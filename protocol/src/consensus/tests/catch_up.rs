@@ -135,6 +135,16 @@ fn response_without_progress_moves_to_the_next_neighbour() {
 }
 
 #[test]
+fn a_claimed_height_ends_with_a_link_that_came_up_twice() {
+    let mut node = ready(3);
+    connect(&mut node, HONEST);
+    assert_eq!(node.finalized_elsewhere(), Height(9));
+    node.handle(node.now, Input::LinkUp { link: HONEST, peer: key(10).peer() });
+    node.handle(node.now, Input::LinkDown { link: HONEST });
+    assert_eq!(node.finalized_elsewhere(), Height(0));
+}
+
+#[test]
 fn reconnecting_does_not_move_a_neighbour_ahead_of_others() {
     let mut node = lagging();
     answer(&mut node, HOSTILE, vec![]);
