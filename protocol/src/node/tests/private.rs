@@ -7,7 +7,7 @@ mod members;
 use super::light::LIGHT;
 use super::*;
 use crate::chain::{Nonce, Transaction};
-use crate::event::Fault;
+use crate::event::{Endpoint, Fault};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::{NetworkKey, RotationError};
 use crate::mesh::{self, Attempt, Lane, Rate};
@@ -309,6 +309,18 @@ fn later_epoch_snapshot_crosses_a_relay() {
     let goal = net.node(0).status().height;
     net.wait_until(MINUTE, |net| net.node(4).state().meta().epoch == Epoch(2));
     assert!(net.node(4).status().height.0 + 8 > goal.0);
+}
+
+#[test]
+fn a_stranger_leaves_nothing_in_the_directory() {
+    let mut net = Network::private(star);
+    net.start(0);
+    net.start_relay(6);
+    net.run_for(SECOND);
+    let endpoint = Endpoint { transport: Endpoint::PAGE, bytes: "192.0.2.1:7000".into() };
+    net.deliver(0, Event::Reachable { endpoint });
+    net.disconnect(6);
+    assert_eq!(net.node(0).self_check(), Ok(()));
 }
 
 #[test]

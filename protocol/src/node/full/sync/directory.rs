@@ -79,7 +79,10 @@ impl Node {
 
     /// Requests a neighbour's page endpoints, if they are wanted.
     pub(crate) fn ask_for_directory(&mut self, link: LinkId) {
-        let is_neighbour = self.mesh.peer(link).is_some() && !self.sync.is_light_link(link);
+        // A stranger is asked once it has become a member.
+        let is_neighbour = self.mesh.peer(link).is_some()
+            && !self.sync.is_light_link(link)
+            && !self.privacy.is_stranger(link);
         if self.sync.directory.is_wanted && is_neighbour {
             self.sync.directory.heard.entry(link).or_default();
             self.unicast(link, &DIRECTORY_PROBE);
