@@ -153,6 +153,14 @@ fn state_sync_spans_epochs_and_survives_restart() {
     let height = net.node(2).status().height.0 + 40;
     net.wait_until(60 * MINUTE, |net| net.node(2).status().height.0 >= height);
     net.start(6);
+    // An offer that waits for the validators of its epoch ends with its link.
+    net.wait_until(MINUTE, |net| net.node(6).sync.has_deferred_offers());
+    for other in 0..4 {
+        let link = net.hosts[6].links[&other];
+        net.cut(6, link);
+        net.deliver(6, Event::LinkDown { link });
+    }
+    assert_eq!(net.node(6).self_check(), Ok(()));
     await_epoch(&mut net, 3);
     let journal = net.hosts[6].journal.iter().map(|it| Entry::from_bytes(&it.bytes).unwrap());
     let (ends, others): (Vec<Entry>, _) =

@@ -155,6 +155,11 @@ impl Fetcher {
         self.progress.deferred.push((link, certified));
     }
 
+    /// Drops the offer of a closed link, which would otherwise become a source that times out.
+    pub(super) fn remove_link(&mut self, link: LinkId) {
+        self.progress.deferred.retain(|(from, _)| *from != link);
+    }
+
     pub(super) const fn has_deferred(&self) -> bool {
         !self.progress.deferred.is_empty()
     }

@@ -190,6 +190,11 @@ impl StateSync {
     }
 
     #[cfg(test)]
+    pub(crate) const fn has_deferred_offers(&self) -> bool {
+        self.fetcher.has_deferred()
+    }
+
+    #[cfg(test)]
     pub(crate) fn replace_snapshots(&mut self, snapshots: Snapshots) {
         self.snapshots = snapshots;
     }
@@ -349,6 +354,7 @@ impl Node {
 
     pub(super) fn remove_sync_peer(&mut self, link: LinkId) {
         self.sync.snapshots.remove_link(link);
+        self.sync.fetcher.remove_link(link);
         self.drive_download(download::Input::LinkDown { link });
         self.sync.clients.remove(link);
         self.sync.subscribers.remove(link);
