@@ -114,7 +114,15 @@ impl Consensus {
     /// Starts the next epoch. The closing block is finalized, and the last block that it names is
     /// this node's latest finalized block.
     pub(super) fn end_epoch(&mut self, end: Decided) {
-        let closing = end.as_end().expect("a closing block with its own finalization");
+        let Some(closing) = end.as_end() else {
+            let reason = format!(
+                "a quorum finalized the closing block of view {} in another view: more than {} \
+                 validators are faulty, or this node's journal is damaged",
+                end.block.header.view,
+                self.validators.faults(),
+            );
+            return self.halt(Halt::new(HaltCause::InvalidEpochEnd, reason));
+        };
         if self.is_misplaced_closing(&end.block) {
             let reason = format!(
                 "a quorum finalized a block that ends epoch {} and begins epoch {}: its leader is \

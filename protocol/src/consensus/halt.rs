@@ -29,7 +29,8 @@ pub enum HaltCause {
     ConflictingChains,
     /// A quorum finalized a block that this node finds invalid.
     InvalidBlock,
-    /// A quorum finalized a block that ends one epoch and begins another than the next.
+    /// A quorum finalized a block that ends one epoch and begins another than the next, or
+    /// finalized it in another view than its own.
     InvalidEpochEnd,
     /// The chain contradicts the start of the epoch that this node's ticket names.
     TicketContradicted,
