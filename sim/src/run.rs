@@ -396,7 +396,7 @@ pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
 
 fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     if let Some(result) = world::waits::run(world) {
-        return (None, result.and_then(|()| account(world)).and_then(|()| extension::ended(world)));
+        return (None, result.and_then(|()| check_end(world)));
     }
     let faulty = Time::from_micros(world.run_config.faulty_ms * 1_000);
     if let Err(violation) = world.run_until(faulty).and_then(|()| crate::workload::complete(world))
@@ -406,7 +406,14 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     world.audit_remaining_faults();
     world.stopwatch.end_play();
     let (liveness, result) = world::recover(world);
-    (Some(liveness), result.and_then(|()| account(world)).and_then(|()| extension::ended(world)))
+    (Some(liveness), result.and_then(|()| check_end(world)))
+}
+
+/// Runs the checks that follow the last event.
+fn check_end(world: &mut World) -> Result<(), Violation> {
+    account(world)?;
+    world.self_check_all()?;
+    extension::ended(world)
 }
 
 /// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.

@@ -88,6 +88,7 @@ impl ChainModel {
             Step::Block { millis, lost } => self.block(*millis, *lost),
             Step::Finalize { keep } => self.finalize(*keep),
         }
+        assert_eq!(self.leader.chain.self_check().and(self.follower.self_check()), Ok(()));
     }
 
     pub(super) fn ask(&mut self, player: usize, skip: u64, what: &What) {

@@ -31,6 +31,7 @@ use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::LinkId;
 use crate::record::Position;
 use crate::rng::Rng;
+use crate::self_check::SelfCheckSchedule;
 use crate::time::{BlockTime, Time};
 use crate::wire::{Hash, List};
 
@@ -183,6 +184,7 @@ pub(crate) struct ConsensusCluster<'a> {
     pub(crate) pasts: Vec<JournalState>,
     pub(crate) decided: Vec<BTreeMap<Height, BlockHash>>,
     pub(crate) accused: BTreeSet<PeerId>,
+    self_checks: SelfCheckSchedule,
     /// Byzantine validators, whose links may be blamed.
     pub(crate) hostile: BTreeSet<usize>,
     /// The validator whose journal was lost last.
@@ -271,6 +273,7 @@ impl<'a> ConsensusCluster<'a> {
             pasts: vec![JournalState::Known; slots],
             decided: vec![BTreeMap::new(); slots],
             accused: BTreeSet::new(),
+            self_checks: SelfCheckSchedule::new(11),
             hostile: twins.iter().copied().collect(),
             wiped: None,
             proposals: Vec::new(),
@@ -363,7 +366,21 @@ impl<'a> ConsensusCluster<'a> {
         while let Some(output) = node.poll() {
             self.execute(slot, &mut node, output);
         }
+        if self.self_checks.tick() {
+            assert_eq!(node.self_check(), Ok(()), "in slot {slot}");
+        }
         self.nodes[slot] = Some(node);
+    }
+
+    #[cfg(any(test, feature = "fuzzing"))]
+    pub(crate) fn self_check(&self) {
+        for (slot, node) in self.nodes.iter().enumerate() {
+            assert_eq!(
+                node.as_ref().map_or(Ok(()), Consensus::self_check),
+                Ok(()),
+                "in slot {slot}"
+            );
+        }
     }
 
     fn execute(&mut self, slot: usize, node: &mut Consensus, output: Output) {

@@ -43,6 +43,7 @@ pub fn consensus(bytes: &[u8]) {
             break;
         }
         step(&mut cluster, &choices, n, has_twin);
+        cluster.self_check();
     }
     cluster.network = Box::new(|_, _, _, _| Some(HOP));
     let height = cluster.greatest_height();

@@ -194,9 +194,10 @@ impl Scene {
         self.cluster.input(node, input);
     }
 
-    /// Checks the meshes' outputs since the previous call.
+    /// Checks the meshes, and their outputs since the previous call.
     fn check(&mut self) {
         for node in 0..self.nodes {
+            self.cluster.self_check(node);
             for output in self.cluster.forget_of(node) {
                 self.check_output(node, &output);
             }

@@ -29,6 +29,7 @@ pub fn post(bytes: &[u8]) {
             break;
         }
         step(&mut cluster, &mut choices, &mut said);
+        cluster.self_check();
     }
     check_deliveries(&cluster, &said);
     cluster.black_holes.clear();

@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 use std::string::ToString;
@@ -18,6 +18,7 @@ use crate::mesh::membership::{Contact, MembershipMessage};
 use crate::mesh::packet::{Packet, Shorthand};
 use crate::mesh::{Attempt, CircuitRole, Config, Input, Lane, Mesh, Output};
 use crate::rng::Rng;
+use crate::self_check::SelfCheckSchedule;
 use crate::session::LocalIdentity;
 #[cfg(test)]
 pub(crate) use crate::testing::keypair;
@@ -78,6 +79,9 @@ pub(crate) struct MeshCluster {
     /// Messages that the upper layers treat as invalid.
     pub(crate) is_forged: fn(&[u8]) -> bool,
     next_link: u64,
+    /// The nodes that have bypassed their own bookkeeping to send something.
+    injectors: BTreeSet<usize>,
+    self_checks: SelfCheckSchedule,
 }
 
 impl MeshCluster {
@@ -107,6 +111,8 @@ impl MeshCluster {
             frames: Vec::new(),
             is_forged: |_| false,
             next_link: 0,
+            injectors: BTreeSet::new(),
+            self_checks: SelfCheckSchedule::new(7),
         }
     }
 
@@ -162,6 +168,15 @@ impl MeshCluster {
         }
         self.meshes[node].handle(self.now, input);
         self.execute(node);
+        if self.self_checks.tick() {
+            self.self_check(node);
+        }
+    }
+
+    pub(crate) fn self_check(&self, node: usize) {
+        if !self.injectors.contains(&node) {
+            assert_eq!(self.meshes[node].self_check(self.now), Ok(()), "at node {node}");
+        }
     }
 
     /// Executes an output of a mesh.
@@ -307,6 +322,7 @@ impl MeshCluster {
 
     /// Sends one of these packets, or these bytes, to a neighbour, which no mesh would.
     pub(crate) fn inject(&mut self, (node, link): End, packet: Bytes) {
+        self.injectors.insert(node);
         if let Some(known) = self.meshes[node].links.get_mut(&link) {
             known.pacer = super::pacing::Pacer::unlimited();
         }

@@ -34,6 +34,7 @@ impl World {
         before: Height,
         mut actions: usize,
     ) {
+        self.self_check_if_due(index);
         if self.light_node(index).is_some() {
             self.drain_light_outputs(index);
             return self.rearm(index);

@@ -192,6 +192,7 @@ impl World {
     /// Stops the process of a node. Its links go down.
     pub fn stop(&mut self, node: usize) {
         self.count_relayed_by(node);
+        self.self_check(node);
         let it = &mut self.places[node];
         if it.process.take().is_none() {
             return;

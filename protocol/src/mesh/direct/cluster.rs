@@ -5,6 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::*;
+use crate::self_check::OpenLinks;
 pub(crate) use crate::testing::peer;
 use crate::testing::{EventQueue, WORK_BITS, address, keypair};
 use crate::wire::Hash;
@@ -140,6 +141,14 @@ impl DirectCluster {
         }
     }
 
+    pub(crate) fn self_check(&self) {
+        for (index, node) in self.nodes.iter().enumerate() {
+            let own = self.links.iter().filter(|((from, _), _)| *from == index);
+            let open = OpenLinks::new(own.map(|(_, (near, _))| *near));
+            assert_eq!(node.self_check(self.now, &open), Ok(()), "at node {index}");
+        }
+    }
+
     pub(crate) fn run(&mut self, span: Duration) {
         let end = self.now + span;
         loop {
@@ -151,6 +160,7 @@ impl DirectCluster {
             self.handle(index, input);
         }
         self.now = end;
+        self.self_check();
     }
 
     pub(crate) fn heard(&self, by: usize) -> Vec<&str> {

@@ -28,6 +28,7 @@ fn hide(net: &mut Network, index: usize) -> TransactionId {
     let transaction = node.sign(operation).unwrap();
     let id = transaction.id();
     node.chain.submit(transaction).unwrap();
+    node.chain.pin(&id);
     node.pending.add_command(id);
     net.deliver(index, Event::Tick);
     id

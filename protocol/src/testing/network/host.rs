@@ -13,7 +13,11 @@ use crate::node::{
     JournalState, LightEvent, LightNode, LightOutput, Node, QueryError, Relay, RequestId,
     SubmissionId, SubmitError,
 };
+use crate::self_check::{Checked, SelfCheckSchedule};
 use crate::time::Time;
+
+/// The fewest events between two self-checks. A prime, so that it keeps step with no cycle.
+const SELF_CHECK_INTERVAL: u64 = 11;
 
 /// A machine that runs a full node, a relay, a light node or nothing.
 #[derive(Debug)]
@@ -45,6 +49,7 @@ pub struct Host {
     pub(crate) journal_state: JournalState,
     /// The open link to each other host.
     pub(crate) links: BTreeMap<usize, LinkId>,
+    self_checks: SelfCheckSchedule,
 }
 
 impl Host {
@@ -67,6 +72,7 @@ impl Host {
             durable: 0,
             journal_state: JournalState::Known,
             links: BTreeMap::new(),
+            self_checks: SelfCheckSchedule::new(SELF_CHECK_INTERVAL),
         }
     }
 
@@ -96,6 +102,16 @@ impl Host {
         } else if let Some(light) = &mut self.light {
             light.handle(now, event);
         }
+        if self.self_checks.tick() {
+            assert_eq!(self.self_check(), Ok(()), "at {now:?}");
+        }
+    }
+
+    /// Runs the self-check of its node, if it has one.
+    pub(crate) fn self_check(&self) -> Checked {
+        self.node.as_ref().map_or(Ok(()), Node::self_check)?;
+        self.relay.as_ref().map_or(Ok(()), Relay::self_check)?;
+        self.light.as_ref().map_or(Ok(()), LightNode::self_check)
     }
 
     /// Returns the next action, and records a light node's other outputs.

@@ -1,7 +1,7 @@
 //! Complete nodes with in-memory journals and links, on simulated time.
 //!
-//! Links are ordered and lossless. A test fails if a node persists records out of order, or dials
-//! or closes a link unexpectedly.
+//! Links are ordered and lossless. A test fails if a node persists records out of order, dials
+//! or closes a link unexpectedly, or fails its self-check.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
