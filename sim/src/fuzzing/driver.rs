@@ -364,6 +364,7 @@ impl Driver {
             self.execute(action, &mut seen);
         }
         if let Some(double) = &mut self.double {
+            assert_eq!(self.node.self_check(), Ok(()));
             assert_eq!(double.poll(), None);
             assert_eq!(double.deadline(), self.node.deadline());
             while double.observation().is_some() {}

@@ -334,6 +334,7 @@ impl Play {
         for (query, _, until) in self.waiting.values() {
             assert!(self.cluster.now <= *until, "{query:?} is never answered");
         }
+        assert_eq!(self.cluster.light.self_check(), Ok(()));
         let held = self.cluster.light.held();
         assert!(held <= HELD, "{held} bytes are held");
     }

@@ -160,6 +160,7 @@ impl<'a> ChainPair<'a> {
             .check(&header, &body)
             .map_err(|why| format!("the core refuses its own block: {why}"))?;
         let Finalized { effects: actual, dropped } = self.chain.finalize(&header.hash());
+        self.chain.self_check()?;
         for (table, _, dice) in &actual.settled {
             transcript::detail(|| format!("the dice at table {} show {dice}", table.0));
         }

@@ -65,6 +65,7 @@ pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
     for step in &input.steps {
         if step.verb == Verb::Settle && !input.is_alone {
             attack.settle(victim, step.subject);
+            attack.net.plan.honest().for_each(|node| attack.net.self_check(node));
             return attack.deliveries;
         }
         attack.step(*step);
@@ -74,6 +75,7 @@ pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
         attack.wait(LATENCY * FINAL_HOPS);
     }
     attack.net.inspect(victim);
+    attack.net.plan.honest().for_each(|node| attack.net.self_check(node));
     attack.deliveries
 }
 

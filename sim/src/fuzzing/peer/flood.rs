@@ -17,6 +17,7 @@ use bytes::Bytes;
 use super::forge::Forger;
 use super::host::Process;
 use super::net::{MTU, Net, endpoint};
+use crate::checks::Check;
 use crate::checks::memory::{bytes_of, check_flood};
 
 /// The lengths of the shortest and the longest flood. Every limit must be reached within a tenth of
@@ -138,6 +139,9 @@ impl Net {
                 {
                     flooded.give(Event::Received { link, frame });
                 }
+            }
+            if let Err(rule) = flooded.process.self_check() {
+                self.fail(Check::Differential, node, &rule);
             }
             bytes_of(flooded.process)
         };

@@ -208,6 +208,10 @@ impl Process {
         any!(self, node => node.deadline())
     }
 
+    pub(super) fn self_check(&self) -> Result<(), String> {
+        any!(self, node => node.self_check())
+    }
+
     pub(super) fn status(&self) -> Status {
         any!(self, node => node.status())
     }

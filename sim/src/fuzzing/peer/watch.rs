@@ -152,6 +152,10 @@ impl Net {
 
     /// Checks a node after an event.
     pub(super) fn check_node(&mut self, node: usize) {
+        // A check after every event would take a fifth of an input's time.
+        if self.events.is_multiple_of(7) {
+            self.self_check(node);
+        }
         let is_ahead = self.hosts[node].deadline.is_none_or(|due| due > self.now);
         self.require(is_ahead, Check::Deadline, node, || "its deadline has passed".into());
         while let Some(Process::Light(light)) = &mut self.host(node).process
@@ -442,6 +446,12 @@ impl Net {
                 changes.without.insert(self.plan.peer(self.plan.neighbour));
                 black_box((roster.is_traced(), roster.plan(&changes)));
             }
+        }
+    }
+
+    pub(super) fn self_check(&self, node: usize) {
+        if let Some(Err(rule)) = self.hosts[node].process.as_ref().map(Process::self_check) {
+            self.fail(Check::Differential, node, &rule);
         }
     }
 }
