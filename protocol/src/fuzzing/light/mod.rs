@@ -2,9 +2,12 @@
 
 pub(crate) mod cluster;
 mod pushes;
+mod steps;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 use std::sync::LazyLock;
@@ -147,14 +150,16 @@ impl Moment {
 pub fn light(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let mut play = Play::new();
-    for _ in 0..STEPS {
-        if choices.is_over() {
-            break;
+    steps::explained(|| {
+        for _ in 0..STEPS {
+            if choices.is_over() {
+                break;
+            }
+            play.step(&mut choices);
+            play.check();
         }
-        play.step(&mut choices);
-        play.check();
-    }
-    play.end();
+        play.end();
+    });
 }
 
 struct Play {
@@ -193,30 +198,43 @@ impl Play {
     fn step(&mut self, choices: &mut Choices<'_>) {
         match choices.below(KINDS) {
             0 | 1 if self.cluster.neighbours.len() < NEIGHBOURS => {
+                let is_honest = choices.rarely(3);
+                let kind = if is_honest { "an honest" } else { "a hostile" };
+                steps::step(format_args!("{kind} neighbour connects"));
                 let link = self.cluster.link();
-                if choices.rarely(3) {
+                steps::detail(format_args!("it is neighbour {}", link.0));
+                if is_honest {
                     self.honest.insert(link);
                 }
             }
             0..=2 => {
                 let query = query(choices);
+                steps::step(format_args!("the user asks for {query:?}"));
                 let (until, height) = (self.cluster.now + QUERY_TIMEOUT, self.height);
                 if let Ok(id) = self.cluster.ask(query) {
                     self.waiting.insert(id, (query, height, until));
                 }
             }
-            3 => self.newest = (self.newest + 1).min(Self::moments().len() - 1),
+            3 => {
+                self.newest = (self.newest + 1).min(Self::moments().len() - 1);
+                let height = Self::moments()[self.newest].header.height;
+                steps::step(format_args!("the chain reaches height {height}"));
+            }
             4 => {
                 let span = choices.pick(&[100, 1_000, 5_000, 20_000]);
+                steps::step(format_args!("{span} ms pass"));
                 self.pass(Duration::from_millis(span));
             }
             5 => {
                 let links: Vec<LinkId> = self.cluster.neighbours.keys().copied().collect();
                 if !links.is_empty() {
-                    self.cluster.unlink(choices.pick(&links));
+                    let link = choices.pick(&links);
+                    steps::step(format_args!("neighbour {} leaves", link.0));
+                    self.cluster.unlink(link);
                 }
             }
             6 => {
+                steps::step(format_args!("the node restarts from its saved headers"));
                 let kept = self.kept.clone().map(|kept| changed(&kept, choices));
                 self.waiting.clear();
                 self.cluster.restart(kept);
@@ -236,6 +254,7 @@ impl Play {
             return self.babble(choices);
         };
         if self.honest.contains(&link) {
+            steps::step(format_args!("neighbour {} answers {:?}", link.0, request.subject));
             let answer = Self::moments()[self.newest].answer(request);
             return self.cluster.tell(link, Packet::Light(answer).encode());
         }
@@ -243,6 +262,7 @@ impl Play {
     }
 
     fn forgery(&mut self, link: LinkId, request: Request, choices: &mut Choices<'_>) {
+        steps::step(format_args!("neighbour {} forges an answer to {:?}", link.0, request.subject));
         let mut forgery = any_moment(choices).answer(request);
         for _ in 0..choices.below(4) {
             bend(&mut forgery, request, choices);
@@ -263,13 +283,18 @@ impl Play {
         let request = Request { above: Height(choices.below(4)), subject: query(choices) };
         let packet = match choices.below(4) {
             0 => {
+                steps::step(format_args!("neighbour {} claims the highest height", link.0));
                 let status = consensus::Status { view: View(9), finalized: Height(u64::MAX) };
                 Packet::Consensus(consensus::Message::Status(status))
             }
-            1 => Packet::AskLight(request),
+            1 => {
+                steps::step(format_args!("neighbour {} asks for {:?}", link.0, request.subject));
+                Packet::AskLight(request)
+            }
             2 => return self.forgery(link, request, choices),
             _ => {
                 let bytes = choices.bytes(64);
+                steps::step(format_args!("neighbour {} sends {} raw bytes", link.0, bytes.len()));
                 return self.cluster.tell(link, bytes.into());
             }
         };
@@ -327,7 +352,7 @@ impl Play {
         }
         let follower = self.cluster.light.follower();
         if let Some(tip) = follower.tip() {
-            assert!(HISTORY.headers.contains(&tip.hash()), "{tip:?} is believed");
+            assert_signed(tip);
         }
         assert!(follower.height() >= self.height, "it goes back");
         self.height = follower.height();
@@ -341,8 +366,9 @@ impl Play {
 
     fn check_proven(&mut self, query: &Query, known: Height, proven: Proven) {
         let at = |header: &Header| {
-            assert!(HISTORY.headers.contains(&header.hash()), "{header:?} is believed");
-            assert!(header.height >= known, "{header:?} is older than what was known");
+            assert_signed(header);
+            let height = header.height;
+            assert!(height >= known, "it answers at height {height}, but knew height {known}");
             let root = header.commitments.state;
             Self::moments().iter().find(move |it| it.header.commitments.state == root)
         };
@@ -351,14 +377,16 @@ impl Play {
             (Query::Entry(key), Proven::Entry(header, entry)) => {
                 let moment = at(header).expect("forged responses use only known states");
                 let true_entry = moment.state.prove(key).map(|(entry, _)| entry);
-                assert_eq!(entry.as_deref(), true_entry, "{key:?} at {header:?}");
+                let is_true = entry.as_deref() == true_entry;
+                assert!(is_true, "it believes a false {key:?} at {}", describe(header));
             }
             (Query::Receipt { table, round, player }, Proven::Receipt(receipt, shown)) => {
-                assert!(HISTORY.receipts.contains(&receipt.encode()), "{receipt:?} is believed");
+                let is_true = HISTORY.receipts.contains(&receipt.encode());
+                assert!(is_true, "it believes a false receipt with {:?}", receipt.claim);
                 assert_eq!((*table, *round, *player), (shown.table, shown.round, shown.player));
             }
             (Query::Headers | Query::Entry(_) | Query::Receipt { .. }, _) => {
-                panic!("{query:?} is answered with {proven:?}")
+                panic!("{query:?} gets the answer to another kind of query")
             }
         }
         self.proven.push(proven);
@@ -366,6 +394,7 @@ impl Play {
 
     /// Leaves only one honest neighbour, and checks that queries then succeed.
     fn end(&mut self) {
+        steps::step(format_args!("all neighbours leave; an honest one answers two queries"));
         for link in self.cluster.neighbours.keys().copied().collect::<Vec<_>>() {
             self.cluster.unlink(link);
         }
@@ -395,10 +424,23 @@ impl Play {
 
 const KINDS: u64 = 16;
 
+#[track_caller]
+fn assert_signed(header: &Header) {
+    let is_signed = HISTORY.headers.contains(&header.hash());
+    assert!(is_signed, "it believes {}, which no quorum has signed", describe(header));
+}
+
+fn describe(header: &Header) -> String {
+    format!("header {:?} of height {}", header.hash(), header.height)
+}
+
 fn any_moment(choices: &mut Choices<'_>) -> &'static Moment {
     let which = choices.pick(&[0, 0, 0, 1]);
     let moments = &HISTORY.true_and_false[which];
-    &moments[choices.index(moments.len())]
+    let moment = &moments[choices.index(moments.len())];
+    let chain = ["true", "false"][which];
+    steps::detail(format_args!("from height {} of the {chain} chain", moment.header.height));
+    moment
 }
 
 fn key(choices: &mut Choices<'_>) -> StateKey {
@@ -424,7 +466,21 @@ fn query(choices: &mut Choices<'_>) -> Query {
 
 /// Modifies a response.
 fn bend(answer: &mut Response, request: Request, choices: &mut Choices<'_>) {
-    match choices.below(10) {
+    const CHANGES: [&str; 10] = [
+        "no headers",
+        "other headers",
+        "a forged finalization",
+        "a forged finalization",
+        "headers out of order",
+        "a changed header",
+        "another block's result",
+        "another query's result",
+        "a changed amount",
+        "an empty result",
+    ];
+    let change = choices.below(10);
+    steps::detail(format_args!("with {}", CHANGES[change as usize]));
+    match change {
         0 => answer.trail = None,
         1 => answer.trail = any_moment(choices).recent.above(request.above),
         2 | 3 => {
@@ -554,6 +610,7 @@ fn changed(bytes: &Bytes, choices: &mut Choices<'_>) -> Bytes {
     let mut bytes = bytes.to_vec();
     for _ in 0..choices.below(3) {
         let at = choices.below(1 << 16) as usize % (bytes.len() + 1);
+        steps::detail(format_args!("damaged at byte {at}"));
         match choices.below(4) {
             0 => bytes.truncate(at),
             1 => bytes.insert(at, choices.byte()),

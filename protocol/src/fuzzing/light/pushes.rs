@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::{HISTORY, KINDS, Moment, PEERS, Play, any_moment, bend, changed, key};
+use super::{HISTORY, KINDS, Moment, PEERS, Play, any_moment, bend, changed, key, steps};
 use crate::block::Height;
 use crate::chain::StateKey;
 use crate::choices::{Choices, Decisions};
@@ -15,8 +15,9 @@ use crate::wire::List;
 
 impl Play {
     pub(super) fn subscribe(&mut self, choices: &mut Choices<'_>) {
-        let keys = (0..choices.below(4)).map(|_| key(choices)).collect();
+        let keys: Vec<_> = (0..choices.below(4)).map(|_| key(choices)).collect();
         let table = choices.pick(&[Some(TABLE), None]);
+        steps::step(format_args!("the user subscribes to {keys:?} and the rolls of {table:?}"));
         self.cluster.light.subscribe(self.cluster.now, List::new(keys).expect("few enough"), table);
         self.cluster.carry();
     }
@@ -29,9 +30,11 @@ impl Play {
         }
         let link = choices.pick(&links);
         let Some((subscription, count)) = self.cluster.subscriptions.get_mut(&link) else {
+            steps::step(format_args!("neighbour {} offers pushes", link.0));
             return self.cluster.tell(link, PushMessage::Offer.encode());
         };
         let sequence = core::mem::replace(count, *count + 1);
+        steps::step(format_args!("neighbour {} sends push {sequence}", link.0));
         let is_honest = self.honest.contains(&link);
         let moment = if is_honest { &Self::moments()[self.newest] } else { any_moment(choices) };
         let push = build(moment, subscription, sequence, (!is_honest).then_some(&mut *choices));
@@ -64,7 +67,10 @@ fn build(
         let (mut answer, mut claims_unchanged) = (moment.answer(request), false);
         match choices.as_deref_mut().map(|it| (it.below(6), it)) {
             Some((1, choices)) => bend(&mut answer, request, choices),
-            Some((2, _)) => claims_unchanged = true,
+            Some((2, _)) => {
+                steps::detail(format_args!("with {query:?} said to be unchanged"));
+                claims_unchanged = true;
+            }
             Some(_) | None => {}
         }
         (answer, claims_unchanged)
