@@ -88,11 +88,11 @@ impl Agreement {
                 "the parent of the block of height {} is not the block of height {before}",
                 header.height
             );
-            return Err((Check::Linkage, message));
+            return Err(Check::Linkage.broken(message));
         }
         if header.view <= view || header.parent.view != view {
             let message = format!("view {} follows view {view} on the chain", header.view);
-            return Err((Check::Linkage, message));
+            return Err(Check::Linkage.broken(message));
         }
         Ok(())
     }
@@ -138,14 +138,14 @@ impl Agreement {
                 known.0,
                 hash.short()
             );
-            return Err((Check::Agreement, message));
+            return Err(Check::Agreement.broken(message));
         }
         Ok(())
     }
 }
 
 fn out_of_order(height: Height, after: Height) -> (Check, String) {
-    (Check::Linkage, format!("height {height} is reported as final after height {after}"))
+    Check::Linkage.broken(format!("height {height} is reported as final after height {after}"))
 }
 
 fn broken_promise(certified: View, nullified: View, highest: View) -> (Check, String) {
@@ -153,7 +153,7 @@ fn broken_promise(certified: View, nullified: View, highest: View) -> (Check, St
         "view {certified} is finalized, although all views after {highest} up to {nullified} are \
          nullified"
     );
-    (Check::Linkage, message)
+    Check::Linkage.broken(message)
 }
 
 #[cfg(test)]

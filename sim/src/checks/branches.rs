@@ -45,7 +45,7 @@ impl Branches {
         {
             let [old, new] = [other, hash].map(|block| self.describe(block));
             let message = format!("the dice repeat: two branches have rolls in {old} and {new}");
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         Ok(())
     }
@@ -97,14 +97,16 @@ impl Branches {
         oracle.finalized(tip);
         while oracle.advance().map_err(|(_, finding)| finding)?.is_some() {}
         if !oracle.state(0, tip.height, state, true)? {
-            return Err((Check::Durability, "no node has stored some blocks of the branch".into()));
+            return Err(
+                Check::Durability.broken("no node has stored some blocks of the branch".into())
+            );
         }
         match state
             .reconfiguration()
             .and_then(|reconfiguration| reconfiguration.marks.keys().next())
         {
             Some(peer) => {
-                Err((Check::Accountability, format!("honest validator {peer:?} is marked")))
+                Err(Check::Accountability.broken(format!("honest validator {peer:?} is marked")))
             }
             None => Ok(()),
         }

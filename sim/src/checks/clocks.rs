@@ -64,7 +64,7 @@ impl Clocks {
                  to {latest}",
                 header.height, header.time.0
             );
-            return Err((Check::BlockTime, message));
+            return Err(Check::BlockTime.broken(message));
         }
         Ok(())
     }

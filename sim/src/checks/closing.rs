@@ -26,7 +26,7 @@ impl ClosingTables {
         for (id, table) in tables.filter(|(id, it)| it.is_closing() || before.contains_key(id)) {
             let since = before.get(&id).copied().unwrap_or(table.round());
             if let Some(why) = obstacle(table, since) {
-                return Err((Check::Liveness, format!("table {} must close, but {why}", id.0)));
+                return Err(Check::Liveness.broken(format!("table {} must close, but {why}", id.0)));
             }
             self.0.insert(id, since);
         }

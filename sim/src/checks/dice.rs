@@ -77,7 +77,7 @@ impl DiceTable {
             let is_same = |other: &Opened| other.key.members == key.members;
             if let Some(((of, _), _)) = self.keys.iter().find(|(_, other)| is_same(other)) {
                 let message = format!("epochs {} and {} have the same dice key", of.0, epoch.0);
-                return Err((Check::Dice, message));
+                return Err(Check::Dice.broken(message));
             }
             let secrets = self.open(state, key);
             self.keys.insert((epoch, version), Opened::new(key.clone(), secrets));
@@ -116,14 +116,14 @@ impl DiceTable {
                 "roll {} of table {} belongs to two dice keys, {of:?} and {key:?}",
                 round.0, table.0
             );
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         if known != view {
             let message = format!(
                 "roll {} of table {} is decided by two views, {known} and {view}",
                 round.0, table.0
             );
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         Ok(())
     }
@@ -149,7 +149,7 @@ impl DiceTable {
         if let Some(known) = self.shown.get(&(table, round)) {
             if *known != dice {
                 let message = format!("{name} has two results, {known:?} and {dice:?}");
-                return Err((Check::Dice, message));
+                return Err(Check::Dice.broken(message));
             }
             return Ok(None);
         }
@@ -159,7 +159,7 @@ impl DiceTable {
             if expected.is_some_and(|expected| expected != dice) {
                 let message =
                     format!("{name} has {dice:?}, but the coin of view {view} gives {expected:?}");
-                return Err((Check::Dice, message));
+                return Err(Check::Dice.broken(message));
             }
         }
         self.shown.insert((table, round), dice);

@@ -82,7 +82,7 @@ impl Evidences {
                 "it has received {:?} and {:?} from {}, but has no evidence",
                 earlier.statement, vote.statement, vote.voter
             );
-            return Err((Check::Accountability, message));
+            return Err(Check::Accountability.broken(message));
         }
         if !known.contains(&vote) {
             known.push(vote);

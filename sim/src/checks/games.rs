@@ -9,7 +9,8 @@ use super::{Check, Verdict};
 /// Checks all games of a state.
 pub(super) fn state(state: &State) -> Verdict {
     state.games().try_for_each(|(host, it)| {
-        game(it).map_err(|why| (Check::Conservation, format!("in the game of {host:?}, {why}")))
+        game(it)
+            .map_err(|why| Check::Conservation.broken(format!("in the game of {host:?}, {why}")))
     })
 }
 

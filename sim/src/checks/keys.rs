@@ -52,7 +52,7 @@ impl AllKeys {
                 "two sets of members make version {version} of the dice key of epoch {}",
                 epoch.0
             );
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         let hostile = members.iter().enumerate().filter(|(_, peer)| self.hostile.contains(peer));
         let hostile: BTreeSet<usize> = hostile.map(|(index, _)| index).collect();
@@ -112,7 +112,7 @@ impl Keys {
                     let message = format!(
                         "a complaint of {author} about the honest dealer {dealer} is accepted"
                     );
-                    Err((Check::Accountability, message))
+                    Err(Check::Accountability.broken(message))
                 })
             }
             Statement::Attest(attest) => attest
@@ -127,7 +127,7 @@ impl Keys {
     fn complaint(&self, version: u32, by: ValidatorIndex, about: ValidatorIndex) -> Verdict {
         if !self.is_hostile(about) {
             let message = format!("honest member {by} complains about honest dealer {about}");
-            return Err((Check::Accountability, message));
+            return Err(Check::Accountability.broken(message));
         }
         let Some(opened) = self.dealt.get(&(version, about)) else { return Ok(()) };
         let run = (version, ValidatorIndex(0))..=(version, ValidatorIndex(u16::MAX));
@@ -135,7 +135,7 @@ impl Keys {
         honest.find(|(_, key)| *key == opened).map_or(Ok(()), |((_, dealer), _)| {
             let message =
                 format!("the complaint of {by} about {about} reveals its share from {dealer}");
-            Err((Check::Dice, message))
+            Err(Check::Dice.broken(message))
         })
     }
 
@@ -145,13 +145,13 @@ impl Keys {
     ) -> Result<Vec<&'static str>, (Check, String)> {
         if let Some(sound) = generation.excluded.iter().find(|dealer| !self.is_hostile(**dealer)) {
             let message = format!("honest dealer {sound} is excluded");
-            return Err((Check::Accountability, message));
+            return Err(Check::Accountability.broken(message));
         }
         let (version, enough) = (generation.version, usize::from(generation.threshold()));
         let counted = generation.counted.len();
         if generation.is_active() && counted < enough {
             let message = format!("a dice key has {counted} dealers and needs {enough}");
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         let mut news = Vec::new();
         if version > self.version {

@@ -48,7 +48,7 @@ impl Ledger {
         if total != self.supply {
             let message =
                 format!("there are {total} chips after height {height}, not {}", self.supply);
-            return Err((Check::Conservation, message));
+            return Err(Check::Conservation.broken(message));
         }
         Ok(())
     }
@@ -57,7 +57,7 @@ impl Ledger {
         let known = *self.roots.entry(height).or_insert(root);
         if known != root {
             let message = format!("there are two different states after height {height}");
-            return Err((Check::StateRoot, message));
+            return Err(Check::StateRoot.broken(message));
         }
         Ok(())
     }

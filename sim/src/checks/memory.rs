@@ -32,7 +32,7 @@ pub(crate) fn check_flood(
         }
         message += &format!(", {held} after {length}");
     }
-    Err((Check::Bounds, message))
+    Err(Check::Bounds.broken(message))
 }
 
 #[cfg(test)]

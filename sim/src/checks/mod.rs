@@ -38,6 +38,7 @@ use bitcraps_protocol::time::Time;
 
 use crate::oracle::{Oracle, Verifier};
 use crate::plan::Roles;
+use crate::report::transcript;
 use crate::world::SimNode;
 
 use agreement::Agreement;
@@ -199,7 +200,9 @@ impl Checks {
     }
 
     /// Reports a violation found elsewhere.
+    #[track_caller]
     pub fn violate(&mut self, now: Time, check: Check, node: usize, message: String) {
+        transcript::rule(&message);
         let (at, node) = (now.as_micros(), Some(node as u16));
         self.violation.get_or_insert(Violation { at, check, place: node, message });
     }
@@ -350,7 +353,9 @@ impl Checks {
             .into_iter()
             .flat_map(|reconfiguration| reconfiguration.marks.keys());
         if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
-            return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
+            return Err(
+                Check::Accountability.broken(format!("sound validator {sound:?} is marked"))
+            );
         }
         self.closing.check(state.tables().map(|(id, entry)| (id, &entry.table)))?;
         let (Some(forgeries), Some(differential)) = (&mut self.forgeries, &mut self.differential)

@@ -47,7 +47,7 @@ impl Pace {
         if self.bytes > allowed {
             let message =
                 format!("accounts with one chip have used {} bytes of {allowed}", self.bytes);
-            return Err((Check::Bounds, message));
+            return Err(Check::Bounds.broken(message));
         }
         Ok(())
     }

@@ -72,7 +72,7 @@ impl Checks {
         let epoch = end.block.header.epoch;
         let Some((closing, finalization)) = end.as_end().zip(end.finalization.as_ref()) else {
             let message = format!("epoch {} ends without a final closing block", epoch.0);
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         };
         self.justification(epoch, &end.block.justification)?;
         self.notarization(epoch, &end.notarization)?;
@@ -125,7 +125,7 @@ impl Checks {
         }
         if !is_trusted && !term.is_signed(vote) {
             let message = format!("the signature of {vote:?} does not verify");
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         self.tally.votes += 1;
         let sound = term.place(vote.voter).is_some_and(|voter| !self.faulty.contains(&voter));
@@ -144,7 +144,7 @@ impl Checks {
         let (stated, held) = (nullification.highest().0, oracle::highest(nullification));
         if stated != held {
             let message = format!("a nullification is said to hold view {stated}, not {held}");
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         if self.nullified.insert((epoch, nullification.view)) {
             self.tally.nullified += 1;
@@ -167,7 +167,7 @@ impl Checks {
         let voters: BTreeSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
         if voters.len() < quorum {
             let message = format!("a {what} has {} voters, and a quorum is {quorum}", voters.len());
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         votes.iter().try_for_each(|vote| self.vote(epoch, vote))
     }
@@ -186,7 +186,7 @@ impl Checks {
                          {shown}, although its voters hold that of view {held}",
                         nullification.view
                     );
-                    return Err((Check::Certificate, message));
+                    return Err(Check::Certificate.broken(message));
                 }
                 highest.iter().try_for_each(|highest| self.notarization(epoch, highest))
             }
@@ -211,7 +211,7 @@ impl Checks {
                 "the certificates of the snapshot of height {} are for other blocks",
                 header.height
             );
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         if descendants
             .iter()
@@ -220,7 +220,7 @@ impl Checks {
         {
             let message =
                 format!("the headers of the snapshot of height {} are no chain", header.height);
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         self.notarization(header.epoch, notarization)?;
         self.finalization(header.epoch, finalization)?;
@@ -240,7 +240,7 @@ impl Checks {
                 "the certificates of the block of height {} are for other blocks",
                 header.height
             );
-            return Err((Check::Certificate, message));
+            return Err(Check::Certificate.broken(message));
         }
         if header.height > self.oracle.height() && finalization.is_none() {
             self.reach("final by a descendant");
@@ -300,7 +300,7 @@ fn is_intact(Block { header, body, justification }: &Block) -> Verdict {
     if (header.body, header.justification) == (Header::body_hash(body), justification.hash()) {
         return Ok(());
     }
-    Err((Check::Linkage, format!("a block of view {} does not match its header", header.view)))
+    Err(Check::Linkage.broken(format!("a block of view {} does not match its header", header.view)))
 }
 
 #[cfg(test)]

@@ -81,7 +81,7 @@ impl Shares {
                 "a share of view {view} is sent, although the node has neither finalized its block \
                  nor voted to"
             );
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         self.given.insert((view, node));
         let nodes = (view, 0)..=(view, usize::MAX);
@@ -93,7 +93,7 @@ impl Shares {
                 "the coin of view {view} can be known, although only {behind} sound validators have \
                  voted to finalize its block"
             );
-            return Err((Check::Dice, message));
+            return Err(Check::Dice.broken(message));
         }
         Ok(())
     }

@@ -98,7 +98,7 @@ impl Term {
             let message = format!(
                 "it votes for block {block:?} in view {view}, which leader {leader} did not sign"
             );
-            return Err((Check::Proposer, message));
+            return Err(Check::Proposer.broken(message));
         }
         Ok(())
     }
@@ -166,14 +166,14 @@ impl Terms {
     pub(super) fn end(&mut self, epoch: Epoch, closing: &Closing) -> Verdict {
         if closing.epoch.0 != epoch.0 + 1 {
             let message = format!("epoch {} is followed by epoch {}", epoch.0, closing.epoch.0);
-            return Err((Check::Linkage, message));
+            return Err(Check::Linkage.broken(message));
         }
         let term = self.of_mut(epoch)?;
         match &term.closing {
             Some(known) if known == closing => return Ok(()),
             Some(known) => {
                 let message = format!("epoch {} has two ends: {known:?} and {closing:?}", epoch.0);
-                return Err((Check::Agreement, message));
+                return Err(Check::Agreement.broken(message));
             }
             None => term.closing = Some(closing.clone()),
         }
@@ -243,7 +243,7 @@ impl Terms {
 
     /// An epoch of which there must be an end.
     pub(super) fn of_mut(&mut self, epoch: Epoch) -> Result<&mut Term, (Check, String)> {
-        let unknown = || (Check::Agreement, format!("epoch {} began without an end", epoch.0));
+        let unknown = || Check::Agreement.broken(format!("epoch {} began without an end", epoch.0));
         self.terms.get_mut(epoch.0 as usize).ok_or_else(unknown)
     }
 

@@ -99,7 +99,7 @@ impl Timeouts {
                 let waited = waited.as_millis();
                 let message =
                     format!("it gives up view {view} of a sound leader after {waited} ms");
-                Err((Check::VoteDiscipline, message))
+                Err(Check::VoteDiscipline.broken(message))
             }
             Some(_) | None => {
                 if !self.keeps_all_turns {

@@ -91,7 +91,7 @@ impl Checks {
                 "validator {own:?} submits {operation:?} by itself at height {height}, \
                  although {why}"
             );
-            (Check::Client, message)
+            Check::Client.broken(message)
         })
     }
 }

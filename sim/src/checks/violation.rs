@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::report::transcript;
+
 /// The kinds of checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -94,6 +96,13 @@ pub struct Violation {
 }
 
 impl Check {
+    /// Returns a finding of this check, which a fuzz target's failure locates at the caller.
+    #[track_caller]
+    pub(crate) fn broken(self, message: String) -> (Self, String) {
+        transcript::rule(&message);
+        (self, message)
+    }
+
     /// Returns the exit code of the program if this check fails.
     pub const fn exit_code(self) -> u8 {
         match self {

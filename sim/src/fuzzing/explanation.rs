@@ -8,6 +8,9 @@ use std::sync::Once;
 use crate::report::transcript;
 use crate::run::{note_panic_location, panic_message};
 
+/// The most lines with which a failing run prints its steps.
+const MAX_STEP_LINES: usize = 24;
+
 thread_local! {
     /// Whether this thread is inside [`catch`].
     static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
@@ -16,8 +19,19 @@ thread_local! {
 /// Runs an input of one of this crate's targets. Returns its situation, its steps and the broken
 /// rule, if any, as lines of text.
 pub fn explain(target: fn(&[u8]), bytes: &[u8]) -> String {
-    let (result, lines) = transcript::record(|| catch(|| target(bytes)));
-    render(lines, result.err().as_deref())
+    let (rule, lines) = record(target, bytes);
+    render(lines, rule.as_deref())
+}
+
+/// Runs an input. Returns the rule that it breaks, with the rule's location, and its steps.
+fn record(target: fn(&[u8]), bytes: &[u8]) -> (Option<String>, Vec<String>) {
+    transcript::record(|| {
+        let failure = catch(|| target(bytes)).err()?;
+        Some(match (transcript::locate(&failure), failure.rsplit_once(" (")) {
+            (Some(location), Some((message, _))) => format!("{message} ({location})"),
+            _ => failure,
+        })
+    })
 }
 
 /// Runs an input. If it fails, prints its steps and panics.
@@ -27,7 +41,8 @@ pub(super) fn run_explained(body: fn(&[u8]), bytes: &[u8]) {
         return body(bytes);
     }
     let Err(rule) = catch(|| body(bytes)) else { return };
-    let (_, lines) = transcript::record(|| catch(|| body(bytes)));
+    let (located, lines) = record(body, bytes);
+    let (rule, lines) = (located.unwrap_or(rule), with_last_steps(lines));
     // The fuzzer saves no file for the empty input with which a target initialises.
     let input = if bytes.is_empty() { "The empty input" } else { "The input" };
     eprintln!("{input} fails:\n{}", render(lines, Some(&rule)));
@@ -51,6 +66,20 @@ pub(super) fn catch<T>(body: impl FnOnce() -> T) -> Result<T, String> {
     let result = panic::catch_unwind(panic::AssertUnwindSafe(body));
     IS_CATCHING.set(was_catching);
     result.map_err(|panic| panic_message(panic.as_ref()))
+}
+
+/// Omits the earlier steps of a long transcript. Most of them do not matter until it is shrunk.
+fn with_last_steps(mut lines: Vec<String>) -> Vec<String> {
+    let is_step = |line: &String| line.get(4..6) == Some(". ");
+    let first = lines.iter().position(is_step).unwrap_or_default();
+    let earliest = lines.len().saturating_sub(MAX_STEP_LINES);
+    let kept = (earliest..lines.len()).find(|at| is_step(&lines[*at]));
+    if let Some(kept) = kept.filter(|kept| *kept > first) {
+        let count = lines[first..kept].iter().filter(|line| is_step(line)).count();
+        let note = format!("      … {count} earlier steps, which `cargo fuzz fmt` shows");
+        lines.splice(first..kept, [note]);
+    }
+    lines
 }
 
 fn render(mut lines: Vec<String>, rule: Option<&str>) -> String {
@@ -82,6 +111,26 @@ mod tests {
              broken rule: the divisor is zero"
         );
         assert!(location.starts_with(file!()), "{location}");
+    }
+
+    #[test]
+    fn a_finding_is_located_at_its_rule_and_not_at_the_panic() {
+        const RULE_LINE: u32 = line!() + 2;
+        let check = |_: &[u8]| {
+            let (check, message) = crate::checks::Check::Dice.broken("they are loaded".into());
+            panic!("{check}: {message}");
+        };
+        let expected = format!("broken rule: dice: they are loaded ({}:{RULE_LINE}:", file!());
+        assert!(explain(check, &[]).starts_with(&expected), "{}", explain(check, &[]));
+    }
+
+    #[test]
+    fn a_long_failure_shows_its_situation_and_last_steps() {
+        let lines = with_last_steps(record(divide, &[1; 30]).1);
+        let note = "      … 6 earlier steps, which `cargo fuzz fmt` shows";
+        assert_eq!(lines[..3], ["situation: a calculator", note, "   7. divide by 1"]);
+        let short = record(divide, &[1; MAX_STEP_LINES]).1;
+        assert_eq!(with_last_steps(short.clone()), short);
     }
 
     #[test]

@@ -20,7 +20,9 @@ pub(super) fn check(
     is_first: bool,
 ) -> Result<(), Finding> {
     let Header { height, view, time, .. } = block.header;
-    let found = |check| move |why| (check, format!("the final block of height {height}: {why}"));
+    let found = |check: Check| {
+        move |why| check.broken(format!("the final block of height {height}: {why}"))
+    };
     check_justification(block, parent, is_first).map_err(found(Check::Linkage))?;
     if view <= before.view {
         return Err(found(Check::Linkage)(format!("view {view} follows view {}", before.view)));

@@ -44,6 +44,7 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 
 use crate::checks::Check;
+use crate::report::transcript::{self, abridge};
 use clients::Clients;
 pub(crate) use craps::{Settled, Table, standard_rules};
 pub(crate) use crypto::{Verifier, quorum};
@@ -223,7 +224,7 @@ impl Oracle {
             .map(|peer| ((*peer, height), self.model.accounts.get(peer).copied()));
         self.history.extend(written);
         let told = self.clients.block(&self.blocks, &effects);
-        told.map_err(|(node, why)| (Some(node), (Check::Client, why)))?;
+        told.map_err(|(node, why)| (Some(node), Check::Client.broken(why)))?;
         Ok(Some((block, effects)))
     }
 
@@ -241,7 +242,7 @@ impl Oracle {
         if height.0 > self.height().0 + MOST_LAG {
             let missing = self.height().next();
             let message = format!("no sound node has stored the final block of height {missing}");
-            return Err((Check::Durability, message));
+            return Err(Check::Durability.broken(message));
         }
         let Some(root) = self.header(height).map(|it| it.commitments.state) else {
             return Ok(false);
@@ -251,7 +252,7 @@ impl Oracle {
             return self.comparison.compare(&self.model, state, root).map(|()| true);
         }
         let what = format_args!("the state root after height {height}");
-        same(what, &state.root(), &root).map(|()| false).map_err(|why| (Check::StateRoot, why))
+        same(what, &state.root(), &root).map(|()| false).map_err(|why| Check::StateRoot.broken(why))
     }
 
     pub(crate) fn restarted(&mut self, node: usize, height: Height) {
@@ -268,7 +269,7 @@ impl Oracle {
         id: CommandId,
         operation: &Operation,
     ) -> Result<(), Finding> {
-        self.clients.refused(node, id, operation).map_err(|why| (Check::Client, why))
+        self.clients.refused(node, id, operation).map_err(|why| Check::Client.broken(why))
     }
 
     pub(crate) fn submitted(
@@ -277,25 +278,31 @@ impl Oracle {
         id: CommandId,
         command: &Command,
     ) -> Result<(), Finding> {
-        self.clients.submitted(node, id, command).map_err(|why| (Check::Client, why))
+        self.clients.submitted(node, id, command).map_err(|why| Check::Client.broken(why))
     }
 
     pub(crate) fn notified(&mut self, node: usize, notice: &Notice) -> Result<(), Finding> {
         let is_roll = matches!(notice, Notice::Rolled { .. } | Notice::Settled { .. });
         let check = if is_roll { Check::Dice } else { Check::Client };
-        self.clients.notified(&self.blocks, node, notice).map_err(|why| (check, why))
+        self.clients.notified(&self.blocks, node, notice).map_err(|why| check.broken(why))
     }
 
     pub(crate) fn came_to_rest(&mut self, node: usize) -> Result<(), Finding> {
-        self.clients.came_to_rest(node).map_err(|why| (Check::Client, why))
+        self.clients.came_to_rest(node).map_err(|why| Check::Client.broken(why))
     }
 }
 
-const fn require(holds: bool, otherwise: Illegal) -> Result<(), Illegal> {
-    if holds { Ok(()) } else { Err(otherwise) }
+#[track_caller]
+fn require(holds: bool, otherwise: Illegal) -> Result<(), Illegal> {
+    if holds {
+        return Ok(());
+    }
+    transcript::rule(otherwise);
+    Err(otherwise)
 }
 
 /// Compares a value of the core with the oracle's.
+#[track_caller]
 pub(crate) fn same<T: PartialEq + Debug + ?Sized>(
     what: impl Display,
     actual: &T,
@@ -304,14 +311,16 @@ pub(crate) fn same<T: PartialEq + Debug + ?Sized>(
     if actual == predicted {
         return Ok(());
     }
-    // Long values are cut to the part around their first difference.
+    // Long values are cut to the words around their first difference.
     let [actual, predicted] = [actual, predicted].map(|it| format!("{it:?}"));
-    let common =
-        actual.chars().zip(predicted.chars()).take_while(|(one, other)| one == other).count();
-    let skipped = common.saturating_sub(200);
-    let [actual, predicted] = [actual, predicted].map(|it| {
-        let cut: String = it.chars().skip(skipped).take(320).collect();
-        if skipped > 0 { format!("…{cut}") } else { cut }
+    let common = actual.bytes().zip(predicted.bytes()).take_while(|(one, other)| one == other);
+    let far = &actual.as_bytes()[..common.count().saturating_sub(200)];
+    let start = far.iter().rposition(|byte| *byte == b' ');
+    let [actual, predicted] = [actual, predicted].map(|text| match start {
+        Some(start) => format!("…{}", abridge(&text[start..], 320)),
+        None => abridge(&text, 320),
     });
-    Err(format!("{what} is {actual}, but the oracle predicts {predicted}"))
+    let message = format!("{what} is {actual}, but the oracle predicts {predicted}");
+    transcript::rule(&message);
+    Err(message)
 }

@@ -25,6 +25,7 @@ use super::crypto::{self, Verifier, hash, hash_bytes, merkle_root};
 use super::rules::{self, Features};
 use super::{Finding, keygen, require, same};
 use crate::checks::Check;
+use crate::report::transcript::abridge;
 
 const BODY_BYTES: usize = 256 * 1024;
 const TRANSACTION_BYTES: usize = 8 * 1024;
@@ -153,35 +154,37 @@ impl Model {
     }
 
     fn execute_body(&mut self, header: &Header, bytes: &[u8]) -> Result<Effects, Finding> {
-        let malformed = |why| (Check::Execution, format!("its body cannot be decoded: {why}"));
+        let malformed = |why| Check::Execution.broken(format!("its body cannot be decoded: {why}"));
         self.slot = Slot { view: header.view, height: header.height, time: header.time };
         let body: Body = if let Some(opening) = bytes.strip_prefix(&[127, 1]) {
             let (end, body) = decode(opening, BODY_BYTES).map_err(malformed)?;
             let opened = self.open_epoch(header, end);
-            opened.map_err(|why| (Check::Validators, format!("it opens an epoch, but {why}")))?;
+            opened
+                .map_err(|why| Check::Validators.broken(format!("it opens an epoch, but {why}")))?;
             self.convert_tables();
             body
         } else if bytes.starts_with(&[127, 0]) {
             let message = "the node has a closing block, but the oracle expects the epoch to go on \
                            with an ordinary one";
-            return Err((Check::Validators, message.into()));
+            return Err(Check::Validators.broken(message.into()));
         } else if self.must_close_after(header.parent.view) {
             let message = "the node has an ordinary block, but the oracle expects a closing one: \
                            its epoch is over";
-            return Err((Check::Validators, message.into()));
+            return Err(Check::Validators.broken(message.into()));
         } else {
             decode(bytes, BODY_BYTES).map_err(malformed)?
         };
         let upkeep_group = self.upkeep_group();
         for proof in body.coins.iter() {
             let settled = self.settle(proof);
-            settled
-                .map_err(|why| (Check::Dice, format!("the coin of view {} {why}", proof.view)))?;
+            settled.map_err(|why| {
+                Check::Dice.broken(format!("the coin of view {} {why}", proof.view))
+            })?;
         }
         let mut recorded = Vec::new();
         for record in body.key_generation.iter() {
             let applied = self.record(record);
-            let illegal = |why| (Check::Dice, format!("a key generation record {why}"));
+            let illegal = |why| Check::Dice.broken(format!("a key generation record {why}"));
             recorded.push(applied.map_err(illegal)?);
         }
         for signed in body.transactions.iter() {
@@ -190,17 +193,17 @@ impl Model {
         for table in body.rolls.iter() {
             let rolled = self.charge_house_roll(*table).and_then(|()| self.roll(*table, None));
             rolled.map_err(|why| {
-                (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
+                Check::Execution.broken(format!("the house throws at table {}, but {why}", table.0))
             })?;
         }
         self.keep_up_tables(upkeep_group);
         self.advance_generations(&recorded);
         self.lapse_preparation();
         self.remove_empty_accounts();
-        self.check_commitments(header, bytes, &body).map_err(|why| (Check::StateRoot, why))?;
+        self.check_commitments(header, bytes, &body).map_err(|why| Check::StateRoot.broken(why))?;
         let dice_key = self.dice_key.map(|(_, hash)| hash).unwrap_or_default();
         same("its dice key", &header.commitments.dice_key, &dice_key)
-            .map_err(|why| (Check::Dice, why))?;
+            .map_err(|why| Check::Dice.broken(why))?;
         Ok(std::mem::take(&mut self.effects))
     }
 
@@ -247,18 +250,18 @@ impl Model {
             bytes.len() <= TRANSACTION_BYTES || matches!(it.operation, Operation::Accuse { .. })
         };
         let Some(transaction) = decode(&bytes, ACCUSATION_BYTES).ok().filter(fits) else {
-            return Err((Check::Execution, "a transaction is malformed".into()));
+            return Err(Check::Execution.broken("a transaction is malformed".into()));
         };
         let (sender, nonce) = (transaction.sender.peer, transaction.nonce);
         if !self.verifier.verify(&sender, "transaction", Epoch(0), &bytes, &signature) {
-            return Err((Check::Signature, format!("{sender:?} did not sign its transaction")));
+            return Err(Check::Signature.broken(format!("{sender:?} did not sign its transaction")));
         }
         if self.accounts.get(&sender).is_some_and(|account| nonce <= account.nonce) {
-            return Err((Check::DoubleSpend, format!("{sender:?} reuses nonce {}", nonce.0)));
+            return Err(Check::DoubleSpend.broken(format!("{sender:?} reuses nonce {}", nonce.0)));
         }
         let opened = self.transaction(&transaction, bytes.len()).map_err(|why| {
             let operation = describe(&transaction.operation);
-            (Check::Execution, format!("{operation} by {sender:?} is illegal: {why}"))
+            Check::Execution.broken(format!("{operation} by {sender:?} is illegal: {why}"))
         })?;
         let (id, balance) = (hash_bytes("transaction", &bytes), self.accounts[&sender].balance);
         self.effects.executed.push(Executed { id, transaction, opened, balance });
@@ -300,5 +303,5 @@ pub(super) fn peers(cards: &[ValidatorCard]) -> Vec<PeerId> {
 
 /// An operation in one short line.
 pub(crate) fn describe(operation: &Operation) -> String {
-    format!("{operation:?}").chars().take(120).collect()
+    abridge(&format!("{operation:?}"), 120)
 }

@@ -57,8 +57,9 @@ impl Comparison {
         root: Hash,
     ) -> Result<(), Finding> {
         let height = model.slot.height;
-        let found =
-            |check| move |why| (check, format!("in the state after height {height}, {why}"));
+        let found = |check: Check| {
+            move |why| check.broken(format!("in the state after height {height}, {why}"))
+        };
         self.found.clear();
         self.dice(model, state).map_err(found(Check::Dice))?;
         self.validators(model, state).map_err(found(Check::Validators))?;

@@ -93,8 +93,9 @@ impl Differential {
         }
         (self.due, self.epoch) = (Height(height.0.max(1) * HEIGHT_FACTOR), model.epoch);
         let played = self.play(oracle, state, is_new_epoch);
-        played
-            .map_err(|why| (Check::Differential, format!("playing on from height {height}: {why}")))
+        played.map_err(|why| {
+            Check::Differential.broken(format!("playing on from height {height}: {why}"))
+        })
     }
 
     fn play(&mut self, oracle: &Oracle, state: &State, is_new_epoch: bool) -> Result<(), String> {

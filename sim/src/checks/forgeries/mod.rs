@@ -185,7 +185,7 @@ impl Forgeries {
         }
         match cases.iter().find(|(_, it, view, parent)| it.allows_above(term.base, *view, parent)) {
             None => Ok(()),
-            Some((what, ..)) => Err((Check::Linkage, format!("the core justifies {what}"))),
+            Some((what, ..)) => Err(Check::Linkage.broken(format!("the core justifies {what}"))),
         }
     }
 
@@ -248,7 +248,7 @@ fn test<T: Serialize + DeserializeOwned>(
     is_valid: impl Fn(&T) -> bool,
 ) -> Verdict {
     if !accepts(real) {
-        return Err((Check::Certificate, format!("the core rejects a real {what}")));
+        return Err(Check::Certificate.broken(format!("the core rejects a real {what}")));
     }
     let mut rng = Rng::new(Hash::of("bitcraps-sim 2026 forgeries", real).0);
     let mutants = (0..MUTANTS).filter_map(|_| mutate(real, &mut rng));
@@ -257,7 +257,7 @@ fn test<T: Serialize + DeserializeOwned>(
         None => Ok(()),
         Some((_, path)) => {
             let message = format!("the core accepts a forged {what}: changed {}", path.join("."));
-            Err((Check::Certificate, message))
+            Err(Check::Certificate.broken(message))
         }
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn light_answers(
         };
         let real = answer(found(state, &key));
         if let (Ok(Verified::Proven(_)), _) = judge(&real, tip.height.next()) {
-            return Err((Check::Client, "a light node accepts an outdated answer".to_owned()));
+            return Err(Check::Client.broken("a light node accepts an outdated answer".to_owned()));
         }
         let others = keys.iter().chain(&accounts).chain([&StateKey::Meta]);
         let spliced = others.flat_map(|it| [found(state, it), Found::Absent(bucket(state, it))]);
@@ -88,7 +88,7 @@ fn follower_of(genesis: &Genesis, state: &State) -> Result<Follower, (Check, Str
         let answer = Response { subject: query, trail: None, found: found(state, &key) };
         let verified = follower.verify(&query, least, answer);
         verified.map_err(|error| {
-            (Check::Certificate, format!("a light node rejects {key:?}: {error:?}"))
+            Check::Certificate.broken(format!("a light node rejects {key:?}: {error:?}"))
         })?;
     }
     Ok(follower)

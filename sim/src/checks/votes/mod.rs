@@ -51,7 +51,7 @@ impl Votes {
             let message = format!(
                 "{voter} casts {statement:?} against rule {rule} of protocol/proof/steps.py"
             );
-            Err((*check, message))
+            Err(check.broken(message))
         })
     }
 
@@ -71,7 +71,7 @@ impl Votes {
         if sound && !self.durable.contains_key(&(vote.voter, vote.statement)) {
             let message =
                 format!("{:?} of {} was sent before it was durable", vote.statement, vote.voter);
-            return Err((Check::Durability, message));
+            return Err(Check::Durability.broken(message));
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::mem::discriminant;
 use super::forge;
 use super::samples::Samples;
 use crate::adversary::fields::{Edit, Kind, Value};
+use crate::report::transcript::abridge;
 
 /// The edit that takes a value of the same type from an earlier message.
 pub(super) const BORROW: u8 = 1;
@@ -196,12 +197,30 @@ pub(super) fn describe(message: &Value, index: usize, edit: &Edit) -> String {
         Edit::Set(index) if matches!(old.kind, Kind::Variant(..)) => {
             format!("{} → variant {index}", summary(old))
         }
-
-        Edit::Set(_) | Edit::Write(_) | Edit::Resize(_) | Edit::Replace(_) => {
-            format!("{} → {}", summary(old), summary(&new))
-        }
+        Edit::Set(_) | Edit::Write(_) | Edit::Resize(_) | Edit::Replace(_) => difference(old, &new),
     };
     format!("{}: {change}", path_of(message, index))
+}
+
+/// Shows two values, or the first part in which they differ if their summaries are equal.
+fn difference(old: &Value, new: &Value) -> String {
+    let (before, after) = (summary(old), summary(new));
+    if before != after || old.encode() == new.encode() {
+        return format!("{before} → {after}");
+    }
+    let mut parts = old.parts.iter().zip(&new.parts).enumerate();
+    if let Some((at, (old, new))) = parts.find(|(_, (old, new))| old.encode() != new.encode()) {
+        let name = if old.name.is_empty() { format!("part {at}") } else { old.name.into() };
+        return format!("{name}: {}", difference(old, new));
+    }
+    let (old, new) = (old.content(), new.content());
+    let at = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+    format!("{}… → {}… from byte {at} of {}", hex(&old[at..]), hex(&new[at..]), old.len())
+}
+
+/// Returns the first bytes in hexadecimal.
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn summary(value: &Value) -> String {
@@ -212,8 +231,7 @@ fn summary(value: &Value) -> String {
         Kind::Byte(byte) => byte.to_string(),
         Kind::Array(_) | Kind::Bytes(_) => {
             let bytes = value.content();
-            let digits: Vec<_> = bytes.iter().take(4).map(|byte| format!("{byte:02x}")).collect();
-            format!("{}… ({} bytes)", digits.concat(), bytes.len())
+            format!("{}… ({} bytes)", hex(&bytes), bytes.len())
         }
         Kind::Option if value.parts.is_empty() => "none".into(),
         Kind::Option => parts(),
@@ -222,7 +240,23 @@ fn summary(value: &Value) -> String {
         Kind::Variant(_, name) => format!("{name}({})", parts()),
         Kind::Group => format!("{}({})", value.type_name, parts()),
     };
-    text.char_indices()
-        .nth(72)
-        .map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+    abridge(&text, 72)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_hash_shows_the_bytes_that_differ() {
+        let pair = |last: u8| Value::of(&(1_u8, 2_u8, ([7_u8; 31], last))).unwrap();
+        assert_eq!(
+            difference(&pair(7), &pair(8)),
+            "part 2: (07070707… (31 bytes), 7) → (07070707… (31 bytes), 8)"
+        );
+        let (old, mut bytes) = (Value::of(&[7_u8; 32]).unwrap(), vec![7; 32]);
+        bytes[30] = 6;
+        let text = describe(&old, 0, &Edit::Write(bytes));
+        assert_eq!(text, "content: 0707… → 0607… from byte 30 of 32");
+    }
 }

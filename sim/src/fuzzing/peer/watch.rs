@@ -26,6 +26,7 @@ use super::net::Net;
 use super::play::HOST;
 use crate::checks::{Check, Checks, Heard};
 use crate::plan::Roles;
+use crate::report::transcript::abridge;
 
 /// The facts that the checks have collected.
 #[derive(Clone, Debug)]
@@ -262,7 +263,7 @@ impl Net {
             _ => false,
         };
         self.require(is_true, Check::Client, node, || {
-            format!("its answer to {query:?} is false: {:.400}", format!("{proven:?}"))
+            format!("its answer to {query:?} is false: {}", abridge(&format!("{proven:?}"), 400))
         });
     }
 
