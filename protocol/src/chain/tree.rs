@@ -7,6 +7,7 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -24,7 +25,7 @@ pub(super) const BUCKETS: u16 = 1 << DEPTH;
 const TOP: u16 = 1;
 
 /// The leaves and nodes of a whole state. Clones share their buckets.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Tree {
     buckets: Vec<Arc<Bucket>>,
     nodes: Vec<Hash>,
@@ -154,6 +155,13 @@ impl TreeDelta {
     /// The root after these changes; `None` if there are none.
     pub(super) fn root(&self) -> Option<Hash> {
         Some(seal(u32::from(BUCKETS), &self.nodes.last()?.1))
+    }
+}
+
+impl fmt::Debug for Tree {
+    /// The root stands for the 8,192 nodes, which would fill most of a node's description.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Tree").field("root", &self.root()).finish_non_exhaustive()
     }
 }
 
