@@ -1,6 +1,7 @@
 //! Hashes, signatures, dice keys and coins, computed from the primitives as
 //! `protocol/docs/formats.md` and `protocol/docs/consensus.md` describe them.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use bitcraps_protocol::beacon::generation::Deal;
@@ -47,9 +48,11 @@ impl Verifier {
                 .fill(&mut expected);
             return expected == *signature;
         }
-        let signature = Signature::from_bytes(signature);
-        VerifyingKey::from_bytes(&peer.0)
-            .is_ok_and(|it| it.verify_strict(&message, &signature).is_ok())
+        is_valid_once(&[&peer.0, signature, &message], || {
+            let signature = Signature::from_bytes(signature);
+            VerifyingKey::from_bytes(&peer.0)
+                .is_ok_and(|key| key.verify_strict(&message, &signature).is_ok())
+        })
     }
 
     /// Whether `peer` signed a vote in this epoch.
@@ -73,6 +76,26 @@ impl Verifier {
     }
 }
 
+/// Verifies a signature or a proof with these inputs, unless this thread has recently found it
+/// valid. Fuzz inputs repeat most of them.
+pub(super) fn is_valid_once(inputs: &[&[u8]], verify: impl FnOnce() -> bool) -> bool {
+    const SLOTS: usize = 1 << 15;
+    thread_local! {
+        static VALID: RefCell<Vec<u128>> = RefCell::new(vec![0; SLOTS]);
+    }
+    let mut hasher = blake3::Hasher::new();
+    inputs.iter().for_each(|input| _ = hasher.update(input));
+    let digest = *hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes");
+    let digest = u128::from_le_bytes(digest);
+    VALID.with_borrow_mut(|valid| {
+        let slot = &mut valid[digest as usize % SLOTS];
+        if *slot != digest && verify() {
+            *slot = digest;
+        }
+        *slot == digest
+    })
+}
+
 /// q = K = n − f.
 pub(crate) const fn quorum(validators: usize) -> usize {
     validators - validators.saturating_sub(1) / 3
@@ -93,7 +116,7 @@ pub(super) fn split_signature(signed: &impl Serialize) -> (Vec<u8>, [u8; 64]) {
     (rest.to_vec(), *signature)
 }
 
-fn hasher(context: &str) -> blake3::Hasher {
+pub(super) fn hasher(context: &str) -> blake3::Hasher {
     blake3::Hasher::new_derive_key(&["bitcraps 2026 ", context].concat())
 }
 
@@ -120,11 +143,16 @@ pub(super) fn merkle_seal(leaves: usize, top: Hash) -> Hash {
     hash_bytes("merkle root", &[&(leaves as u32).to_le_bytes()[..], &top.0].concat())
 }
 
+/// Returns the level above these nodes.
+pub(super) fn merkle_level(nodes: &[Hash]) -> Vec<Hash> {
+    let join = |pair: &[Hash]| pair.get(1).map_or(pair[0], |right| merkle_node(pair[0], *right));
+    nodes.chunks(2).map(join).collect()
+}
+
 pub(super) fn merkle_root(mut level: Vec<Hash>) -> Hash {
     let leaves = level.len();
     while level.len() > 1 {
-        let join = |pair: &[Hash]| pair.get(1).map_or(pair[0], |it| merkle_node(pair[0], *it));
-        level = level.chunks(2).map(join).collect();
+        level = merkle_level(&level);
     }
     merkle_seal(leaves, level.first().copied().unwrap_or_default())
 }

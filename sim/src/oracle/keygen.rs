@@ -16,7 +16,7 @@ use super::crypto::{self, hash, quorum};
 use super::model::Model;
 use super::{Illegal, require};
 
-const RECORD_BYTES: usize = 16 * 1024;
+pub(super) const RECORD_BYTES: usize = 16 * 1024;
 const STAGE_MS: u64 = 5_000;
 
 /// The least deadline that holds a timer (`protocol/docs/formats.md`, "The chain").

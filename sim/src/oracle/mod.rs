@@ -8,7 +8,8 @@
 //! `keygen` for dice keys, `reconfiguration` for validators, `games` for hosted games and `bounds`
 //! for the limits on work and empty accounts; `rules` lists the differences between rule versions.
 //! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
-//! `clients` checks notices. `crypto` has hashes, signatures and coins.
+//! `clients` checks notices. `crypto` has hashes, signatures and coins. `validity` judges single
+//! messages and records for the fuzz target `peer`.
 
 mod bounds;
 mod clients;
@@ -30,6 +31,8 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 mod unattended;
+#[cfg(any(test, feature = "fuzzing-peer"))]
+mod validity;
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
@@ -54,6 +57,8 @@ pub(crate) use model::{Effects, Model, describe};
 pub(crate) use reconfiguration::{MAY_BE_RESTORED, contradict};
 pub(crate) use state::Comparison;
 pub(crate) use unattended::{Governance, Local, PRECEDENCE_MS, PROPOSAL_MS};
+#[cfg(any(test, feature = "fuzzing-peer"))]
+pub(crate) use validity::Validity;
 
 /// Maximum lead of a node over the oracle, which needs every block to continue.
 const MOST_LAG: u64 = 64;

@@ -16,7 +16,7 @@ use super::model::Model;
 use super::{Finding, same};
 use crate::checks::Check;
 
-const BUCKETS: usize = 4096;
+pub(super) const BUCKETS: usize = 4096;
 
 /// The last state that matched the model, with its Merkle tree.
 #[derive(Clone, Debug)]
@@ -36,14 +36,12 @@ pub(crate) struct Comparison {
 
 impl Comparison {
     pub(crate) fn new() -> Self {
-        let parent = |node: &Hash| Some(merkle_node(*node, *node));
-        let empty = std::iter::successors(Some(merkle_root(Vec::new())), parent);
         Self {
             entries: BTreeMap::new(),
             tables: BTreeMap::new(),
             leaves: BTreeMap::new(),
             nodes: BTreeMap::new(),
-            empty: empty.take(BUCKETS.ilog2() as usize + 1).collect(),
+            empty: empty_subtrees(),
             found: Vec::new(),
             changed: BTreeSet::new(),
         }
@@ -203,8 +201,7 @@ impl Comparison {
     }
 
     fn change_bucket(&mut self, key: &StateKey) -> &mut BTreeMap<StateKey, Hash> {
-        let Hash([high, low, ..]) = hash("state bucket", key);
-        let bucket = usize::from(u16::from_be_bytes([high, low])) % BUCKETS;
+        let bucket = bucket_of(key);
         self.changed.insert(bucket);
         self.leaves.entry(bucket).or_default()
     }
@@ -236,6 +233,18 @@ impl Comparison {
         let height = BUCKETS.ilog2() - index.ilog2();
         *self.nodes.get(&index).unwrap_or(&self.empty[height as usize])
     }
+}
+
+pub(super) fn bucket_of(key: &StateKey) -> usize {
+    let Hash([high, low, ..]) = hash("state bucket", key);
+    usize::from(u16::from_be_bytes([high, low])) % BUCKETS
+}
+
+/// Returns the hash of an empty subtree of each height.
+pub(super) fn empty_subtrees() -> Vec<Hash> {
+    let parent = |node: &Hash| Some(merkle_node(*node, *node));
+    let empty = std::iter::successors(Some(merkle_root(Vec::new())), parent);
+    empty.take(BUCKETS.ilog2() as usize + 1).collect()
 }
 
 fn same_entries<T: PartialEq + Debug>(

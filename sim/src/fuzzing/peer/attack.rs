@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::event::{Action, Event, Fault, Notice};
 use bitcraps_protocol::node::tap::{Content, Message};
+use bitcraps_protocol::time::Time;
 
+use super::answers::{keep_parts, question_of};
 use super::edits::{self, Change};
 use super::flood::Origin;
 use super::forge::{self, Forger, Signing};
@@ -23,7 +25,11 @@ const MAX_EVENTS: usize = 600;
 /// The number of hops after the last step, in which a proposal can become final.
 const FINAL_HOPS: u32 = 5;
 const MAX_REPEATS: usize = 200;
+/// The most invalid messages of an input whose receiver is copied and compared. A burst has 70.
+const MAX_COMPARISONS: usize = 6;
 const BURST_LENGTH: u64 = 70;
+/// The number of the receiver's next deadlines among which a step chooses.
+pub(super) const TIMERS: u8 = 8;
 /// The longest wait for the neighbour's next message of a kind.
 const NEXT_TIMEOUT: Duration = Duration::from_millis(60);
 
@@ -38,6 +44,7 @@ struct Attack<'a> {
     /// Whether anything has happened besides messages that were rejected.
     has_effect: bool,
     deliveries: Vec<Delivery>,
+    comparisons: usize,
     /// The lines that each node has shown, by its life.
     shown: Vec<(usize, u8, Content)>,
 }
@@ -53,6 +60,7 @@ pub(super) fn run(moment: &Moment, input: &Input) -> Vec<Delivery> {
         receivers,
         has_effect: false,
         deliveries: Vec::new(),
+        comparisons: 0,
         shown: Vec::new(),
     };
     transcript::situation(|| {
@@ -104,6 +112,10 @@ impl Attack<'_> {
         };
         match step.verb {
             Verb::Send => self.send(step, &receivers),
+            Verb::SendBoundary => self.send_boundary(step, &receivers),
+            Verb::SendOtherAnswer => _ = self.send_other_answer(step, receivers[0]),
+            Verb::Surge => self.surge(step, receivers[0]),
+            Verb::WaitForTimer => self.wait_for_timer(node, step.subject),
             Verb::SendEach => self.send_each(step),
             Verb::Edit => {
                 transcript::step(|| "the neighbour changes the held message".into());
@@ -170,6 +182,33 @@ impl Attack<'_> {
         while self.net.events < MAX_EVENTS && self.net.step(end) {}
     }
 
+    fn wait_for_timer(&mut self, node: usize, choice: u8) {
+        let (skipped, is_before) = (choice / 2 % TIMERS, choice % 2 == 1);
+        let side = if is_before { "before" } else { "after" };
+        transcript::step(|| {
+            format!(
+                "time passes until just {side} deadline {} of {}",
+                skipped + 1,
+                self.names(&[node])
+            )
+        });
+        let (net, mut timers) = (&mut self.net, skipped + 1);
+        while net.events < MAX_EVENTS
+            && net.is_live(node)
+            && timers > 0
+            && let Some(due) = net.hosts[node].deadline
+        {
+            // Other events come first, and may move the deadline.
+            if net.step(Time::from_micros(due.as_micros() - 1)) {
+                continue;
+            }
+            timers -= 1;
+            if timers > 0 || !is_before {
+                while net.hosts[node].deadline == Some(due) && net.step(due) {}
+            }
+        }
+    }
+
     /// Runs until the neighbour sends a message of this kind, or of any, and holds that.
     fn intercept(&mut self, kind: Option<&str>) -> bool {
         transcript::step(|| {
@@ -211,6 +250,43 @@ impl Attack<'_> {
     }
 
     fn send(&mut self, Step { change, signing, .. }: Step, receivers: &[usize]) {
+        self.describe_sending(signing, receivers);
+        self.sign_and_deliver(self.changed(change), signing, receivers);
+    }
+
+    fn send_boundary(&mut self, step: Step, receivers: &[usize]) {
+        self.describe_sending(step.signing, receivers);
+        let (index, mut value) = (step.change.index_in(&self.held), self.held.clone().into_owned());
+        let field = value.nth_mut(index).expect("the index is in range");
+        let edits = self.net.boundaries(receivers[0], &self.held, field);
+        if let Some(edit) = edits.get(usize::from(step.subject) % edits.len().max(1)) {
+            transcript::detail(|| edits::describe(&self.held, index, edit));
+            field.apply(edit);
+        }
+        self.sign_and_deliver(value, step.signing, receivers);
+    }
+
+    fn send_other_answer(&mut self, step: Step, receiver: usize) -> Option<()> {
+        let (samples, question) = (&self.moment.samples, question_of(self.held_kind())?);
+        let original = samples.get(question, false)?.value();
+        transcript::step(|| {
+            let (receiver, signing) = (self.names(&[receiver]), step.signing.description());
+            format!("it sends {receiver} the genuine answer to another {question}{signing}")
+        });
+        let mut request = original.clone();
+        if let Some(edit) = step.change.apply(&mut request, samples) {
+            transcript::detail(|| edits::describe(original, step.change.index_in(original), &edit));
+        }
+        let mut answer = forge::try_unpack(&self.net.ask_neighbour(receiver, &request.decode()?)?)?;
+        let kept = keep_parts(&mut answer, &self.held, step.subject);
+        if !kept.is_empty() {
+            transcript::detail(|| format!("kept from the held answer: {}", kept.join(", ")));
+        }
+        self.sign_and_deliver(answer, step.signing, &[receiver]);
+        Some(())
+    }
+
+    fn describe_sending(&self, signing: Signing, receivers: &[usize]) {
         transcript::step(|| {
             format!(
                 "it sends the {} to {}{}",
@@ -219,7 +295,9 @@ impl Attack<'_> {
                 signing.description()
             )
         });
-        let value = self.changed(change);
+    }
+
+    fn sign_and_deliver(&mut self, value: Value, signing: Signing, receivers: &[usize]) {
         let Some((message, signatures)) = self.net.forger().finish(value, signing) else {
             return transcript::detail(|| "that is no message, so nothing is sent".into());
         };
@@ -279,6 +357,18 @@ impl Attack<'_> {
         }
     }
 
+    fn surge(&mut self, step: Step, node: usize) {
+        transcript::step(|| {
+            let (kind, node) = (self.held_kind(), self.names(&[node]));
+            format!("it sends {node} more copies of the {kind} at once than a link allows")
+        });
+        if let Some((message, _)) =
+            self.net.forger().finish(self.changed(step.change), step.signing)
+        {
+            self.net.surge(node, &message);
+        }
+    }
+
     fn deliver(&mut self, message: &Message, node: usize, is_forged: bool) {
         // Timers that are due must not look like effects of the message.
         if self.net.hosts[node].deadline.is_some_and(|due| due <= self.net.now) {
@@ -286,6 +376,11 @@ impl Attack<'_> {
         }
         let is_forged = is_forged || self.net.lacks_seal(message, node);
         let before = is_forged.then(|| self.net.progress(node));
+        let mut control = None;
+        if self.comparisons < MAX_COMPARISONS {
+            self.net.check_relaying(node, message);
+            control = self.net.control_for(message, node);
+        }
         let Some(actions) = self.net.inject(message, node) else { return };
         let fault = actions.iter().find_map(|action| match action {
             Action::Notify(Notice::Misbehaved { fault, .. }) => Some(*fault),
@@ -308,6 +403,12 @@ impl Attack<'_> {
         }
         if let Some(before) = before {
             self.net.check_no_effect(message, node, &before, &actions);
+        }
+        if let Some(control) = control {
+            self.comparisons += 1;
+            if fault.is_none() {
+                self.net.check_unchanged(node, control, message);
+            }
         }
     }
 

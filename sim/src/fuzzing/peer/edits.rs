@@ -17,6 +17,8 @@ pub(super) const EMPTY: u8 = 4;
 pub(super) const BOUNDARIES: u8 = 10;
 /// The edit that selects the variant with the index [`Change::value`], and invents its fields.
 pub(super) const SWITCH: u8 = 10;
+/// For a number, the same edit sets it to [`Change::value`].
+pub(super) const SET: u8 = SWITCH;
 /// No enum has more variants.
 pub(super) const VARIANTS: u8 = 64;
 const EDITS: u8 = 13;
@@ -116,7 +118,7 @@ const fn of_number(old: u64, bits: u32, edit: u8, value: u64) -> Edit {
         7 => old.wrapping_add(65),
         8 => old.wrapping_add(1 << 20),
         9 => maximum / 2 + 1,
-        10 => value,
+        SET => value,
         11 => old.wrapping_add(value % 16).wrapping_sub(8),
         _ if value < 192 => old.wrapping_add(1 << (value % 64)),
         _ => maximum.wrapping_sub(value - 192),

@@ -1,11 +1,11 @@
-//! Floods a copy of a node, and measures its memory. Its disk and its other peers stand still, so
-//! that the chain does not grow.
+//! Floods a copy of a node, and measures its memory and its traffic. Its disk takes no writes and
+//! its other peers stand still, so that the chain does not grow.
 
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind};
-use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
+use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::node::{LightEvent, LightOutput};
 use bitcraps_protocol::rng::Rng;
@@ -14,6 +14,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 use bytes::Bytes;
 
+use super::budgets::{INBOUND_BYTES, INBOUND_FRAMES, Traffic, memory_budget};
 use super::forge::Forger;
 use super::host::Process;
 use super::net::{MTU, Net, endpoint};
@@ -47,8 +48,12 @@ pub(super) enum Origin {
     Crowd,
 }
 
-struct Flooded {
+struct Flooded<'a> {
+    net: &'a Net,
+    node: usize,
     process: Process,
+    traffic: Traffic,
+    flooder: PeerId,
     now: Time,
     /// The flooder's link, while it is open.
     link: Option<LinkId>,
@@ -91,13 +96,8 @@ impl Net {
         let (Some(process), plan) = (&self.hosts[node].process, &self.plan) else { return };
         let (network, bits) = (plan.genesis.network(), plan.genesis.proof_of_work_bits);
         let held_after = |length| {
-            let link = self.link(node, plan.neighbour);
-            let mut flooded = Flooded {
-                process: process.clone(),
-                now: self.now,
-                link,
-                is_deaf: origin == Origin::Deaf,
-            };
+            let mut flooded = Flooded::new(self, node, process);
+            flooded.is_deaf = origin == Origin::Deaf;
             // Otherwise their timeouts would free memory in the middle of the flood.
             for peer in self
                 .peers(node)
@@ -126,6 +126,7 @@ impl Net {
                     } else {
                         endpoint(plan.neighbour)
                     };
+                    flooded.flooder = forger.address.peer;
                     flooded.reconnect(LinkId((1 << 20) + count), from, &identity);
                 }
                 let Some(link) = flooded.link else {
@@ -145,12 +146,40 @@ impl Net {
             }
             bytes_of(flooded.process)
         };
+        let (before, mut peak) = (held_after(0), 0);
         if origin == Origin::Crowd {
-            // Each event costs time for each open link, so measuring would take ten seconds.
-            held_after(CROWD_LENGTH);
-        } else if let Err((check, message)) = check_flood(lengths, held_after) {
+            // Each event costs time for each open link, so longer floods would take ten seconds.
+            peak = held_after(CROWD_LENGTH);
+        } else if let Err((check, message)) = check_flood(lengths, |length| {
+            let held = held_after(length);
+            peak = peak.max(held);
+            held
+        }) {
             self.fail(check, node, &message);
         }
+        let Some(first) = message(0, Forger { node: None, ..self.forger() }) else { return };
+        let (growth, budget) =
+            (peak.saturating_sub(before), memory_budget(&first, origin == Origin::Crowd));
+        self.require(growth <= budget, Check::Bounds, node, || {
+            format!("its memory grows by {growth} bytes, and the budget is {budget}")
+        });
+    }
+
+    /// Checks that a node keeps its budgets under more frames than a link may deliver at once, and
+    /// then closes that link.
+    pub(super) fn surge(&self, node: usize, message: &Message) {
+        let (from, to) = (self.plan.peer(self.plan.neighbour), self.plan.peer(node));
+        let frame = self.tap.write(message, from, to).filter(|frame| frame.len() <= MTU as usize);
+        let (Some(process), Some(frame)) = (&self.hosts[node].process, frame) else { return };
+        let mut flooded = Flooded::new(self, node, process);
+        let frames = INBOUND_FRAMES.min(INBOUND_BYTES / frame.len() as u64) + 1;
+        for _ in 0..frames {
+            let Some(link) = flooded.link else { return };
+            flooded.give(Event::Received { link, frame: frame.clone() });
+        }
+        self.require(flooded.link.is_none(), Check::Bounds, node, || {
+            format!("it accepts {frames} frames of {} bytes at once", frame.len())
+        });
     }
 }
 
@@ -169,7 +198,20 @@ fn crowd_endpoint(count: u64) -> Endpoint {
     Endpoint { transport: Endpoint::TCP, bytes: format!("198.18.{high}.{low}:7000").into() }
 }
 
-impl Flooded {
+impl<'a> Flooded<'a> {
+    fn new(net: &'a Net, node: usize, process: &Process) -> Self {
+        Self {
+            net,
+            node,
+            process: process.clone(),
+            traffic: net.hosts[node].traffic.clone(),
+            flooder: net.plan.peer(net.plan.neighbour),
+            now: net.now,
+            link: net.link(node, net.plan.neighbour),
+            is_deaf: false,
+        }
+    }
+
     fn reconnect(
         &mut self,
         link: LinkId,
@@ -191,6 +233,12 @@ impl Flooded {
 
     /// Passes an event, and takes all outputs. Returns the first frame to the flooder.
     fn give(&mut self, event: Event) -> Option<Bytes> {
+        let (host, own) = (&self.net.hosts[self.node], self.net.plan.peer(self.node));
+        let cause = match &event {
+            Event::Received { frame, .. } => host.tap.read(frame, self.flooder, own),
+            _ => Vec::new(),
+        };
+        self.traffic.received(&cause);
         let (mut events, mut reply) = (vec![event], None);
         while let Some(event) = events.pop() {
             self.process.handle(self.now, event);
@@ -199,23 +247,34 @@ impl Flooded {
                 let LightEvent::Output(LightOutput::Action(action)) = output else { continue };
                 match action {
                     Action::Send { link, frame } => {
+                        self.charge(link, &frame, &cause);
                         reply = reply.or((Some(link) == self.link).then_some(frame));
                         let is_read = !self.is_deaf || Some(link) != self.link;
                         events.extend(is_read.then_some(Event::Sent { link }));
                     }
                     Action::Close { link, .. } => drop(self.link.take_if(|own| *own == link)),
-                    Action::Load { key } => events.push(Event::Loaded { key, bytes: None }),
+                    Action::Load { key } => {
+                        events.push(Event::Loaded { key, bytes: host.load(key) })
+                    }
                     _ => {}
                 }
             }
         }
-        match &mut self.process {
-            Process::Full(node) => {
-                while node.observation().is_some() || node.poll_diagnostic().is_some() {}
-            }
-            Process::Light(node) => while node.poll_update().is_some() {},
-            Process::Relay(_) => {}
-        }
+        self.process.drop_reports();
         reply
+    }
+
+    fn charge(&mut self, link: LinkId, frame: &Bytes, cause: &[Message]) {
+        let Self { net, node, now, .. } = *self;
+        let honest = net.plan.honest().find(|peer| net.link(node, *peer) == Some(link));
+        let to = honest.map_or(self.flooder, |peer| net.plan.peer(peer));
+        let messages = net.hosts[node].tap.read(frame, net.plan.peer(node), to);
+        let verdict = match honest {
+            Some(_) => self.traffic.sent_to_other(now, link, frame, &messages, cause),
+            None => self.traffic.sent_to_neighbour(now, link, frame, &messages),
+        };
+        if let Err(excess) = verdict {
+            net.fail(Check::Bounds, node, &excess);
+        }
     }
 }

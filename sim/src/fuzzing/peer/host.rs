@@ -1,14 +1,16 @@
 //! One machine: its process, its disk and its user's open requests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::event::{Command, CommandId, Event, Position, Record};
+use bitcraps_protocol::event::{Command, CommandId, Event, Label, Position, Record, RecordKey};
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId};
 use bitcraps_protocol::journal::Beginnings;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::light::Query;
+use bitcraps_protocol::node::tap::Tap;
 use bitcraps_protocol::node::{
     Config, JournalState, LightEvent, LightNode, LightOutput, LightSetup, Node, Relay, RelaySetup,
     RequestId, Setup, StartError, Status, SubmissionId,
@@ -17,6 +19,7 @@ use bitcraps_protocol::simulation::Simulation;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
+use super::budgets::Traffic;
 use super::kinds::Role;
 
 /// The constants of a network.
@@ -57,7 +60,10 @@ pub(super) struct Host {
     pub(super) durable: usize,
     pub(super) journal_state: JournalState,
     pub(super) keys: StoredKeys,
+    /// Reads frames with these keys.
+    pub(super) tap: Arc<Tap>,
     pub(super) saved_headers: Option<Bytes>,
+    pub(super) traffic: Traffic,
     pub(super) user: User,
 }
 
@@ -92,6 +98,10 @@ impl Plan {
         (0..self.roles.len()).filter(move |node| *node != neighbour)
     }
 
+    pub(super) fn tap(&self, node: usize, keys: &StoredKeys) -> Arc<Tap> {
+        Arc::new(Tap::new(self.network, &self.keypairs[node], keys.clone()))
+    }
+
     /// Whether two nodes have a use for a link.
     pub(super) fn may_link(&self, one: usize, other: usize) -> bool {
         one != other && (self.roles[one].is_full() || self.roles[other].is_full())
@@ -105,7 +115,7 @@ impl User {
 }
 
 impl Host {
-    pub(super) fn new(keys: StoredKeys) -> Self {
+    pub(super) fn new(plan: &Plan, node: usize, keys: StoredKeys) -> Self {
         Self {
             process: None,
             deadline: None,
@@ -113,8 +123,10 @@ impl Host {
             journal: Vec::new(),
             durable: 0,
             journal_state: JournalState::Known,
+            tap: plan.tap(node, &keys),
             keys,
             saved_headers: None,
+            traffic: Traffic::default(),
             user: User::default(),
         }
     }
@@ -127,6 +139,7 @@ impl Host {
         now: Time,
     ) -> Result<usize, StartError> {
         self.life += 1;
+        self.traffic = Traffic::default();
         let mut seed = [node as u8; 32];
         seed[0] = self.life;
         let (genesis, keypair) = (plan.genesis.clone(), plan.keypairs[node].clone());
@@ -179,6 +192,12 @@ impl Host {
         if let Some(Process::Full(node)) = &self.process { Some(node) } else { None }
     }
 
+    /// Returns the newest record of a final block.
+    pub(super) fn load(&self, RecordKey::Block(height): RecordKey) -> Option<Bytes> {
+        let record = self.journal.iter().rfind(|record| record.label == Label::Block(height));
+        record.map(|record| record.bytes.clone())
+    }
+
     pub(super) fn is_halted(&self) -> bool {
         self.node().and_then(Node::halted).or_else(|| self.light()?.halted()).is_some()
     }
@@ -228,6 +247,17 @@ impl Process {
             Self::Full(node) => node.poll().map(LightOutput::Action).map(LightEvent::Output),
             Self::Light(node) => node.poll_event(),
             Self::Relay(node) => node.poll_output().map(LightEvent::Output),
+        }
+    }
+
+    /// Drops the observations, diagnostics and pushed updates.
+    pub(super) fn drop_reports(&mut self) {
+        match self {
+            Self::Full(node) => {
+                while node.observation().is_some() || node.poll_diagnostic().is_some() {}
+            }
+            Self::Light(node) => while node.poll_update().is_some() {},
+            Self::Relay(_) => {}
         }
     }
 

@@ -89,13 +89,11 @@ impl Net {
     pub(super) fn lacks_seal(&self, message: &Message, node: usize) -> bool {
         let is_member = self.plan.is_private && self.plan.roles[node] != Role::Relay;
         let has_key = self.plan.roles[self.plan.neighbour] != Role::Relay;
-        let is_exempt =
-            matches!(message.content, Content::Mesh(_)) || UNSEALED.contains(&message.kind());
-        is_member && !is_exempt && !(has_key && message.sealed.is_some())
+        is_member && needs_seal(message) && !(has_key && message.sealed.is_some())
     }
 
     /// Lets a node that offloads finish its jobs and its deferred steps.
-    fn finish_work(&mut self, node: usize) {
+    pub(super) fn finish_work(&mut self, node: usize) {
         for _ in 0..8 {
             self.call(node, |process, now| {
                 process.run_jobs(now);
@@ -155,6 +153,11 @@ impl Net {
             );
         }
     }
+}
+
+/// Whether a private network seals this kind of message.
+pub(super) fn needs_seal(message: &Message) -> bool {
+    !matches!(message.content, Content::Mesh(_)) && !UNSEALED.contains(&message.kind())
 }
 
 /// A peer chooses the reason for a refusal, and a light node may show it to its user.

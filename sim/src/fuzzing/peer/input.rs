@@ -40,6 +40,11 @@ pub(super) enum Verb {
     /// Sends a changed copy of the held message.
     #[default]
     Send,
+    /// The same, with a value at a limit of the receiver. The subject selects that.
+    SendBoundary,
+    /// Sends the genuine answer to a changed request. It keeps the parts of the held answer that the
+    /// subject's bits select.
+    SendOtherAnswer,
     /// Also makes that change to each following message of the same kind.
     SendEach,
     /// Changes the held message.
@@ -54,11 +59,15 @@ pub(super) enum Verb {
     Hold,
     /// Sends a few dozen copies of the held message, counting one field up.
     Burst,
+    /// Sends a copy of the receiver more frames at once than a link may deliver.
+    Surge,
     /// Floods a copy of the receiver in that way, and measures its memory.
     Flood,
     /// Drops the neighbour's messages of a kind from now on.
     Withhold,
     Wait,
+    /// Waits until just before or after one of the receiver's next deadlines.
+    WaitForTimer,
     /// Lets a node's user act.
     Play,
     /// Replaces the link between the neighbour and a node.
@@ -72,18 +81,22 @@ pub(super) enum Verb {
 
 /// The number of byte values that select each verb. Costly verbs are rare. Inputs have the first
 /// value of each range, so a new verb takes the end of one.
-const VERBS: [(Verb, usize); 16] = [
-    (Verb::Send, 54),
+const VERBS: [(Verb, usize); 20] = [
+    (Verb::Send, 42),
+    (Verb::SendBoundary, 8),
+    (Verb::SendOtherAnswer, 4),
     (Verb::SendEach, 2),
     (Verb::Edit, 24),
     (Verb::SendNewest, 40),
     (Verb::SendOldest, 14),
     (Verb::SendNext, 12),
     (Verb::Hold, 8),
-    (Verb::Burst, 6),
+    (Verb::Burst, 5),
+    (Verb::Surge, 1),
     (Verb::Flood, 1),
     (Verb::Withhold, 6),
-    (Verb::Wait, 32),
+    (Verb::Wait, 28),
+    (Verb::WaitForTimer, 4),
     (Verb::Play, 32),
     (Verb::Relink, 8),
     (Verb::ToggleLink, 8),
@@ -135,7 +148,7 @@ impl Step {
             step.change.edit = 0;
         }
         // A flood costs as much as hundreds of other inputs, and the sweep has the simple ones.
-        if step.verb == Verb::Flood && rng.below(8) > 0 {
+        if matches!(step.verb, Verb::Flood | Verb::Surge) && rng.below(8) > 0 {
             step.verb = Verb::Burst;
         }
         step
@@ -159,7 +172,7 @@ impl Input {
     pub(super) fn mutate(&mut self, rng: &mut Rng) {
         // Most mutants of a costly input should be cheap.
         self.steps.retain(|step| match step.verb {
-            Verb::Flood => false,
+            Verb::Flood | Verb::Surge => false,
             Verb::Settle => rng.below(4) == 0,
             _ => true,
         });

@@ -2,10 +2,14 @@
 //!
 //! The scripts in `situations` play once. At each *moment* at which the neighbour's node sends a new
 //! form of message, `stage` keeps a copy of the network. An `input` chooses a moment, and `attack`
-//! executes its steps on a copy of that: `edits` changes a field, and `forge` signs the result.
-//! `watch`, `inject`, `flood` and `settle` have the checks.
+//! executes its steps on a copy of that: `edits` and `boundaries` change a field, `answers` exchanges
+//! a reply, and `forge` signs the result. `watch`, `outputs`, `inject`, `unchanged`, `budgets`,
+//! `flood` and `settle` have the checks.
 
+mod answers;
 mod attack;
+mod boundaries;
+mod budgets;
 mod edits;
 mod flood;
 mod forge;
@@ -15,6 +19,7 @@ mod input;
 mod kinds;
 mod net;
 mod nights;
+mod outputs;
 mod play;
 mod samples;
 mod settle;
@@ -23,6 +28,7 @@ mod stage;
 mod sweep;
 #[cfg(test)]
 mod tests;
+mod unchanged;
 mod watch;
 
 use std::sync::LazyLock;

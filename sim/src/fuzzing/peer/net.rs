@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_protocol::event::{
-    Action, Direction, Endpoint, Event, Label, LinkId, LinkKind, Position, RecordKey,
-};
+use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind, Position};
+use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::tap::{Message, Tap};
 use bitcraps_protocol::node::{LightEvent, LightOutput};
@@ -15,8 +14,10 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use super::host::{Host, Plan, Process, User};
+use super::outputs::Sent;
 use super::watch::Watch;
 use crate::checks::Check;
+use crate::oracle::Validity;
 
 /// The time that a frame, a write or a job takes.
 pub(super) const LATENCY: Duration = Duration::from_millis(5);
@@ -37,6 +38,7 @@ pub(super) struct Net {
     pub(super) now: Time,
     pub(super) hosts: Vec<Arc<Host>>,
     pub(super) watch: Arc<Watch>,
+    pub(super) validity: Arc<Validity>,
     /// Has the neighbour's network keys.
     pub(super) tap: Arc<Tap>,
     /// The owner and the peer of each open end. The ids of a link's ends differ in the lowest bit.
@@ -50,6 +52,17 @@ pub(super) struct Net {
     /// The actions of all nodes, while somebody asks for them.
     pub(super) log: Option<Vec<Action>>,
     pub(super) events: usize,
+    /// The messages of the neighbour's frame that a node is handling.
+    cause: Vec<Message>,
+}
+
+/// What one event has made a node write and send.
+#[derive(Default)]
+struct Outputs {
+    entries: Vec<Entry>,
+    frames: Vec<Sent>,
+    /// The links that have a frame to confirm.
+    unconfirmed: VecDeque<LinkId>,
 }
 
 pub(super) fn endpoint(node: usize) -> Endpoint {
@@ -58,12 +71,12 @@ pub(super) fn endpoint(node: usize) -> Endpoint {
 
 impl Net {
     pub(super) fn new(plan: Plan, hosts: Vec<Host>) -> Self {
-        let keys = hosts[plan.neighbour].keys.clone();
         Self {
             now: Time::ZERO,
+            tap: hosts[plan.neighbour].tap.clone(),
             hosts: hosts.into_iter().map(Arc::new).collect(),
             watch: Arc::new(Watch::new(&plan)),
-            tap: tap(&plan, keys),
+            validity: Arc::new(Validity::new(&plan.genesis)),
             plan: Arc::new(plan),
             links: BTreeMap::new(),
             last_link: 0,
@@ -72,6 +85,7 @@ impl Net {
             withheld: Vec::new(),
             log: None,
             events: 0,
+            cause: Vec::new(),
         }
     }
 
@@ -81,6 +95,12 @@ impl Net {
 
     pub(super) fn is_live(&self, node: usize) -> bool {
         self.hosts[node].process.is_some() && self.alone.is_none_or(|only| only == node)
+    }
+
+    /// Freezes all other nodes, and drops the frames and writes that are under way.
+    pub(super) fn run_only(&mut self, node: usize) {
+        self.alone = Some(node);
+        self.queue.clear();
     }
 
     pub(super) fn start(&mut self, node: usize) {
@@ -239,6 +259,12 @@ impl Net {
             _ => false,
         };
         if !is_stale {
+            if let Event::Received { link, frame } = &event
+                && self.links[link].1 == self.plan.neighbour
+                && self.is_live(node)
+            {
+                self.cause = self.read_from_neighbour(node, frame);
+            }
             self.call(node, |process, now| process.handle(now, event));
             let is_due =
                 |(_, at, task): &(_, usize, Task)| *at == node && matches!(task, Task::Jobs);
@@ -269,7 +295,7 @@ impl Net {
     /// Executes the actions of a node, and checks it.
     pub(super) fn drain(&mut self, node: usize) {
         let (records, now) = (self.hosts[node].journal.len(), self.now);
-        let (mut sent, mut actions) = (VecDeque::new(), 0);
+        let (mut outputs, mut actions) = (Outputs::default(), 0);
         self.events += 1;
         while let Some(process) = &mut self.host(node).process {
             match process.poll() {
@@ -278,11 +304,15 @@ impl Net {
                     if actions > MAX_ACTIONS {
                         self.fail(Check::Bounds, node, "one event causes too many actions");
                     }
-                    self.execute(node, action, &mut sent);
+                    self.execute(node, action, &mut outputs);
                 }
                 Some(event) => self.check_light_event(node, event),
-                None if sent.is_empty() => break,
-                None => sent.drain(..).for_each(|link| process.handle(now, Event::Sent { link })),
+                None if outputs.unconfirmed.is_empty() => break,
+                None => {
+                    for link in outputs.unconfirmed.drain(..) {
+                        process.handle(now, Event::Sent { link });
+                    }
+                }
             }
         }
         let host = self.host(node);
@@ -292,9 +322,15 @@ impl Net {
             self.schedule(node, Task::Sync { records });
         }
         self.check_node(node);
+        self.check_journal(node, &outputs.entries);
+        self.check_view(node);
+        let cause = std::mem::take(&mut self.cause);
+        if node != self.plan.neighbour {
+            self.check_frames(node, &outputs.frames, &cause);
+        }
     }
 
-    fn execute(&mut self, node: usize, action: Action, sent: &mut VecDeque<LinkId>) {
+    fn execute(&mut self, node: usize, action: Action, outputs: &mut Outputs) {
         if let Some(log) = &mut self.log {
             log.push(action.clone());
         }
@@ -303,12 +339,13 @@ impl Net {
             Action::Send { link, frame } => {
                 let (_, peer) = *self.links.get(&link).expect("a node sends only on open links");
                 assert!(frame.len() <= MTU as usize, "a frame fits its link");
-                sent.push_back(link);
+                outputs.unconfirmed.push_back(link);
+                outputs.frames.push(Sent { link, peer, frame: frame.clone() });
                 self.schedule(peer, Task::Event(Event::Received { link: far_end(link), frame }));
             }
             Action::Close { link, .. } => {
                 let (_, peer) = self.links.remove(&link).expect("a node closes only open links");
-                sent.retain(|it| *it != link);
+                outputs.unconfirmed.retain(|other| *other != link);
                 self.schedule(peer, Task::Event(Event::LinkDown { link: far_end(link) }));
             }
             Action::Persist { position, record } => {
@@ -317,13 +354,13 @@ impl Net {
                     self.hosts[node].journal.len() as u64,
                     "records are in order"
                 );
-                self.check_record(node, &record);
+                let entry = Entry::from_bytes(&record.bytes).expect("a record can be read");
+                self.check_record(node, record.label, &entry);
+                outputs.entries.push(entry);
                 self.host(node).journal.push(record);
             }
-            Action::Load { key: key @ RecordKey::Block(height) } => {
-                let mut records = self.hosts[node].journal.iter();
-                let record = records.rfind(|it| it.label == Label::Block(height));
-                let bytes = record.map(|it| it.bytes.clone());
+            Action::Load { key } => {
+                let bytes = self.hosts[node].load(key);
                 self.schedule(node, Task::Event(Event::Loaded { key, bytes }));
             }
             Action::Dial { endpoint } => {
@@ -331,16 +368,15 @@ impl Net {
             }
             Action::KeepKeys(bytes) => {
                 let keys = StoredKeys::decode(&bytes).expect("saved keys can be read");
+                self.check_stored(node, "network key", |validity| validity.stored_keys(&keys));
+                let tap = self.plan.tap(node, &keys);
                 if node == self.plan.neighbour {
-                    self.tap = tap(&self.plan, keys.clone());
+                    self.tap = tap.clone();
                 }
-                self.host(node).keys = keys;
+                let host = self.host(node);
+                (host.keys, host.tap) = (keys, tap);
             }
             Action::Notify(notice) => self.check_notice(node, &notice),
         }
     }
-}
-
-fn tap(plan: &Plan, keys: StoredKeys) -> Arc<Tap> {
-    Arc::new(Tap::new(plan.genesis.network(), &plan.keypairs[plan.neighbour], keys))
 }

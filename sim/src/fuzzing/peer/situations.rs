@@ -47,7 +47,7 @@ const fn private(situation: Situation) -> Situation {
     Situation { is_private: true, ..situation }
 }
 
-pub(super) const SITUATIONS: [Situation; 24] = [
+pub(super) const SITUATIONS: [Situation; 25] = [
     open("the usual game with a hostile guest", &[Validator, Light, Light], 2, hostile_guest),
     open("the usual game with a hostile full node", &[Validator, Full, Light], 1, hostile_server),
     private(open("a private game", &[Validator, Full, Light, Full], 1, latecomers)),
@@ -81,6 +81,7 @@ pub(super) const SITUATIONS: [Situation; 24] = [
     open("a tournament's record", &[Validator, Full, Light, Full], 1, night_records),
     open("a guest's dry run at a hostile full node", &[Validator, Full, Light], 1, dry_run),
     open("a hostile guest's dry run", &[Validator, Full, Light], 2, dry_run),
+    open("a guest asks about one of several rolls", &[Validator, Full, Light], 1, several_rolls),
 ];
 
 const BUY_IN: Chips = Chips(600);
@@ -204,6 +205,19 @@ fn dry_run(stage: &mut Stage) {
     stage.scene("it also asks the host", "AskDryRun DryRun");
     stage.wait(100);
     stage.play(2, &[PassBet]);
+}
+
+/// The neighbour has genuine receipts of other rolls.
+fn several_rolls(stage: &mut Stage) {
+    stage.found(2);
+    stage.play(HOST, &[OpenTable, Sit]);
+    (0..3).for_each(|_| stage.roll());
+    stage.catch_up(1);
+    stage.scene("it asks for the last", "Receipt");
+    stage.join(2, &[1]);
+    stage.catch_up(2);
+    stage.net.play(2, AskReceipt, 2);
+    stage.wait(20);
 }
 
 fn latecomers(stage: &mut Stage) {

@@ -111,12 +111,13 @@ impl Situation {
         };
         (self.configure)(&mut plan);
         let key = self.is_private.then(|| NetworkKey::first(&mut Rng::new(plan.network.0)));
-        let host = |role: &Role| {
+        let host = |(node, role): (usize, &Role)| {
             let key = key.clone().filter(|_| *role != Role::Relay);
-            Host::new(key.map_or_else(StoredKeys::nothing, StoredKeys::of))
+            Host::new(&plan, node, key.map_or_else(StoredKeys::nothing, StoredKeys::of))
         };
+        let hosts = roles.iter().enumerate().map(host).collect();
         let mut stage = Stage {
-            net: Net::new(plan, roles.iter().map(host).collect()),
+            net: Net::new(plan, hosts),
             moments: Vec::new(),
             samples: Samples::default(),
             may_stall: false,

@@ -1,11 +1,15 @@
 //! Lists the inputs that try the boundary values of every field of every message.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use bitcraps_protocol::node::tap::Message;
+use bitcraps_protocol::wire::encode;
 
 use super::Moments;
-use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, SWITCH, VARIANTS, counted};
+use super::answers::{main_parts, question_of};
+use super::attack::TIMERS;
+use super::edits::{BORROW, BOUNDARIES, Change, EMPTY, MAXIMUM, SET, SWITCH, VARIANTS, counted};
 use super::flood::Origin;
 use super::forge::{Forger, Signing};
 use super::input::{Input, Step, Verb};
@@ -23,6 +27,8 @@ const SMALL_FIELDS: usize = 40;
 /// Enums down to this depth are switched to each of their first variants.
 const SWITCHED_DEPTH: usize = 6;
 const SWITCHED_VARIANTS: u8 = 5;
+/// The entries of a certificate.
+const VOTES: [&str; 3] = ["NotarizeSignature", "NullifySignature", "FinalizeSignature"];
 /// The subjects of waits for four hops, and for about three seconds.
 const SHORT_WAIT: u8 = 72;
 const LONG_WAIT: u8 = 227;
@@ -62,7 +68,10 @@ impl Moments {
             };
             let mut cases = orders(start.kind);
             cases.extend(false_statuses(moment, start.kind));
-            cases.extend(changes(moment, held, &|path| moment.new_paths.contains(path)));
+            cases.extend(changes(moment, held, &|field| moment.new_paths.contains(&field.path)));
+            cases.extend(own_entries(moment, held));
+            cases.extend(boundaries(moment, held));
+            cases.extend(other_answers(moment, held));
             cases.extend(floods(moment, held, |path| is_new(start.kind, path)));
             if moment.held.message.kind() == "Refused" {
                 cases.extend(reasons(moment, held, &ERRORS));
@@ -95,8 +104,13 @@ impl Moments {
             let may_spread = role.is_full()
                 && (moment.held.message.gossip.is_some() || held.count() <= SMALL_FIELDS);
             inputs.extend(cases.into_iter().map(|steps| {
-                let is_alone = !may_spread
-                    && steps.iter().all(|it| matches!(it.verb, Verb::Send | Verb::Hold));
+                let is_sent = |step: &Step| {
+                    use Verb::{Hold, Send, SendBoundary, SendOtherAnswer};
+                    matches!(step.verb, Send | SendBoundary | SendOtherAnswer | Hold)
+                };
+                // Other nodes would answer before a timer expires.
+                let is_alone =
+                    steps[0].verb == Verb::WaitForTimer || !may_spread && steps.iter().all(is_sent);
                 Input { steps, is_alone, ..start.clone() }
             }));
         }
@@ -140,6 +154,7 @@ fn orders(kind: u8) -> Vec<Steps> {
         vec![send, relink, send],
         vec![long, send],
     ];
+    cases.extend((0..2 * TIMERS).map(|timer| vec![Step::new(Verb::WaitForTimer, timer), send]));
     for signing in Signing::ALL {
         let forged = Step { signing, ..send };
         cases.extend([vec![forged, send], vec![short, forged], vec![send, forged]]);
@@ -148,8 +163,15 @@ fn orders(kind: u8) -> Vec<Steps> {
 }
 
 /// Returns the first `wanted` field with each path and type, and the last signature with each path.
-fn distinct<'a>(message: &'a Value, mut wanted: impl FnMut(&Field<'_>) -> bool) -> Vec<Field<'a>> {
-    let (mut seen, mut fields) = (BTreeSet::new(), message.fields());
+fn distinct<'a>(message: &'a Value, wanted: impl FnMut(&Field<'_>) -> bool) -> Vec<Field<'a>> {
+    distinct_among(message.fields(), wanted)
+}
+
+fn distinct_among<'a>(
+    mut fields: Vec<Field<'a>>,
+    mut wanted: impl FnMut(&Field<'_>) -> bool,
+) -> Vec<Field<'a>> {
+    let mut seen = BTreeSet::new();
     let halves = fields
         .iter()
         .filter(|it| it.path.last() == Some(&"signature") && it.value.parts.is_empty());
@@ -163,15 +185,18 @@ fn distinct<'a>(message: &'a Value, mut wanted: impl FnMut(&Field<'_>) -> bool) 
 }
 
 /// Each field gets each of its boundary values.
-fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Path) -> bool) -> Vec<Steps> {
+fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Field<'_>) -> bool) -> Vec<Steps> {
+    changes_of(moment, message, distinct(message, wanted))
+}
+
+fn changes_of(moment: &Moment, message: &Value, fields: Vec<Field<'_>>) -> Vec<Steps> {
     let (mut cases, best) = (Vec::new(), best_signing(moment, message));
     let is_light = moment.net.plan.roles[moment.receivers[0]] == Role::Light;
     let is_small = message.count() <= SMALL_FIELDS;
     let is_wrapper = |it: &Field<'_>| {
         ["Message", "Content", "Packet", "Agreement"].contains(&it.value.type_name)
     };
-    for Field { index, path, value } in distinct(message, |it| wanted(&it.path) && !is_wrapper(it))
-    {
+    for Field { index, path, value } in fields.into_iter().filter(|field| !is_wrapper(field)) {
         let is_hashed =
             path.iter().rev().skip(1).any(|it| HASHED.contains(it)) && !path.contains(&"statement");
         let is_header = path.len() > 1 && path[0] == "gossip";
@@ -194,8 +219,9 @@ fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Path) -> bool) -> 
             let (change, mut filled) =
                 (Change { field: index as u16, edit: BORROW, value: 0 }, message.clone());
             change.apply(&mut filled, &moment.samples);
-            let inner =
-                changes(moment, &filled, &|it| it.len() > path.len() && it.starts_with(&path));
+            let inner = changes(moment, &filled, &|inner| {
+                inner.path.len() > path.len() && inner.path.starts_with(&path)
+            });
             let fill = Step { verb: Verb::Edit, change, ..Step::default() };
             let then_wait =
                 |steps| [vec![fill], steps, vec![Step::new(Verb::Wait, SHORT_WAIT)]].concat();
@@ -234,6 +260,118 @@ fn changes(moment: &Moment, message: &Value, wanted: &dyn Fn(&Path) -> bool) -> 
                 cases.push(vec![mutant, Step::new(Verb::Settle, 1)]);
             }
         }
+    }
+    cases
+}
+
+/// Sweeps the entry of each list that the neighbour can sign. A certificate without its vote gets
+/// that in place of another.
+fn own_entries(moment: &Moment, message: &Value) -> Vec<Steps> {
+    let Forger { index, address, .. } = moment.net.forger();
+    let names_neighbour = |field: &Field<'_>| match field.path[..] {
+        [.., "sender", "peer"] => field.value.encode() == address.peer.0,
+        [.., "voter" | "author"] => Some(field.value.encode()) == index.map(|own| encode(&own)),
+        _ => false,
+    };
+    let (fields, mut cases) = (message.fields(), Vec::new());
+    let is_list = |field: &Field<'_>| field.value.kind == Kind::List;
+    for list in distinct(message, |field| is_list(field) && moment.new_paths.contains(&field.path))
+    {
+        let (entries, type_name) =
+            (entry_ranges(&list), list.value.parts.first().map(|first| first.type_name));
+        let is_certificate = type_name.is_some_and(|name| VOTES.contains(&name));
+        if !is_certificate && !matches!(type_name, Some("SignedTransaction" | "SignedRecord")) {
+            continue;
+        }
+        let sweep = |message: &Value, entry: &RangeInclusive<usize>| {
+            let inside = message.fields().drain(entry.clone()).collect();
+            let is_signed = |field: &Field<'_>| !field.path.contains(&"signature");
+            let cases = changes_of(moment, message, distinct_among(inside, is_signed));
+            cases.into_iter().filter(|steps| steps.len() == 1)
+        };
+        match entries.iter().position(|entry| fields[entry.clone()].iter().any(names_neighbour)) {
+            // The first entry is swept anyway.
+            Some(0) => {}
+            Some(own) => cases.extend(sweep(message, &entries[own])),
+            None => {
+                let (Some(own), Some(last), true) = (index, entries.last(), is_certificate) else {
+                    continue;
+                };
+                // The voters stay in order.
+                let is_later = |entry: &&RangeInclusive<usize>| {
+                    fields[*entry.start()].value.decode().is_some_and(|voter: u16| voter > own.0)
+                };
+                let entry = entries.iter().find(is_later).unwrap_or(last);
+                let change = Change { field: *entry.start() as u16, edit: SET, value: own.0 as u8 };
+                let mut joined = message.clone();
+                change.apply(&mut joined, &moment.samples);
+                let join = Step { verb: Verb::Edit, change, ..Step::default() };
+                cases.push(vec![send(change, Signing::Valid)]);
+                cases.extend(sweep(&joined, entry).map(|steps| [vec![join], steps].concat()));
+            }
+        }
+    }
+    cases
+}
+
+/// Returns the indexes of the fields in each entry of a list.
+fn entry_ranges(list: &Field<'_>) -> Vec<RangeInclusive<usize>> {
+    let mut next = list.index + 1 - list.value.count();
+    let range = |entry: &Value| {
+        next += entry.count();
+        next - entry.count()..=next - 1
+    };
+    list.value.parts.iter().map(range).collect()
+}
+
+/// Each number of a small message or of a transaction gets the values around the receiver's limits.
+fn boundaries(moment: &Moment, message: &Value) -> Vec<Steps> {
+    let (best, is_small) = (best_signing(moment, message), message.count() <= SMALL_FIELDS);
+    let is_wanted = |field: &Field<'_>| {
+        field.value.type_name == "Found"
+            || moment.new_paths.contains(&field.path)
+                && (is_small
+                    || moment.held.message.kind() == "Proposal"
+                        && field.path.contains(&"transactions"))
+    };
+    let mut cases = Vec::new();
+    for field in distinct(message, is_wanted) {
+        let count = moment.net.boundaries(moment.receivers[0], message, field.value).len() as u8;
+        let step = send(Change { field: field.index as u16, ..Change::default() }, best);
+        cases.extend(
+            (0..count).map(|subject| vec![Step { verb: Verb::SendBoundary, subject, ..step }]),
+        );
+    }
+    cases
+}
+
+/// The neighbour answers each changed request, and keeps one part of the held answer, or all but one.
+fn other_answers(moment: &Moment, answer: &Value) -> Vec<Steps> {
+    let question = question_of(moment.held.message.kind());
+    let Some(request) = question.and_then(|kind| moment.samples.get(kind, false)) else {
+        return Vec::new();
+    };
+    let parts = main_parts(&mut answer.clone()).len().min(5);
+    let all = (1 << parts) - 1;
+    let masks = (0..parts).flat_map(|part| [1 << part, all ^ 1 << part]);
+    let masks = BTreeSet::from_iter(masks.filter(|mask| *mask != all).chain([0]));
+    let (mut cases, mut answers) = (Vec::new(), vec![moment.held.message.clone()]);
+    for steps in changes(moment, request.value(), &|field| field.path.first() == Some(&"content")) {
+        let [step @ Step { verb: Verb::Send, signing: Signing::Valid, .. }] = steps[..] else {
+            continue;
+        };
+        let mut changed = request.value().clone();
+        step.change.apply(&mut changed, &moment.samples);
+        let other = changed
+            .decode()
+            .and_then(|request| moment.net.ask_neighbour(moment.receivers[0], &request));
+        let Some(other) = other.filter(|other| !answers.contains(other)) else { continue };
+        // A short answer only says that there is none, so it has no parts to mix.
+        let masks = masks.iter().take(if encode(&other).len() < 100 { 1 } else { usize::MAX });
+        cases.extend(
+            masks.map(|mask| vec![Step { verb: Verb::SendOtherAnswer, subject: *mask, ..step }]),
+        );
+        answers.push(other);
     }
     cases
 }
@@ -301,6 +439,14 @@ fn floods(moment: &Moment, message: &Value, mut is_new: impl FnMut(&Path) -> boo
     if is_new(&Path::new()) {
         let origins = [Origin::Deaf, Origin::NewLinks, Origin::NewIdentities];
         cases.extend(origins.map(|origin| vec![flood(origin, message.count() - 1)]));
+        if is_small {
+            // A request from the first height has the longest reply.
+            let height = distinct(message, |field| field.value.type_name == "Height").pop();
+            let first =
+                |field: Field<'_>| Change { field: field.index as u16, edit: SET, value: 1 };
+            let change = height.map(first).unwrap_or_default();
+            cases.push(vec![Step { change, ..Step::new(Verb::Surge, 0) }]);
+        }
         if message.decode().is_some_and(|it: Message| CROWD_KINDS.contains(&it.kind())) {
             cases.push(vec![flood(Origin::Crowd, message.count() - 1)]);
         }

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use bitcraps_protocol::event::Fault;
+use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::tap::Message;
 use bitcraps_protocol::simulation::{Flaw, LaterFlaw};
 use bitcraps_protocol::testing::sampling::{sample, step};
@@ -149,6 +150,106 @@ fn a_flood_finds_a_cache_without_a_limit() {
     };
     assert!(flood(&leaky.0[0]).unwrap_err().contains("memory keeps growing"));
     assert_eq!(flood(&moments().0[11]), Ok(()));
+}
+
+/// Plays one situation with flaws or another configuration.
+fn prepare(situation: usize, flaws: Flaws, configure: fn(&mut host::Plan)) -> Moments {
+    Moments::prepare(&[Situation { configure, ..SITUATIONS[situation] }], flaws).unwrap()
+}
+
+fn first_of<'a>(moments: &'a Moments, kind: &str) -> (Input, &'a Moment) {
+    moments.starts().find(|(_, moment)| moment.held.message.kind() == kind).unwrap()
+}
+
+/// Returns the failure of these steps, from the first moment of a kind.
+fn failure(moments: &Moments, kind: &str, steps: &[Step]) -> String {
+    let input = Input { steps: steps.to_vec(), ..first_of(moments, kind).0 };
+    catch(|| moments.run(&input)).unwrap_err()
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn an_accepted_invalid_deal_is_noticed_when_it_is_relayed_or_held() {
+    let flawed = prepare(3, Flaw::OneTimeKeyUnproven.into(), |_| {});
+    let moment = first_of(&flawed, "KeyGeneration").1;
+    let change = increment(moment, "knows_one_time.response");
+    let why = "a dealer does not prove its one-time key";
+    let relayed = failure(&flawed, "KeyGeneration", &[Step { change, ..Step::default() }]);
+    assert!(relayed.contains(&format!("it sends an invalid KeyGeneration: {why}")), "{relayed}");
+
+    let (mut net, mut value) = (moment.net.clone(), moment.held.value().clone());
+    change.apply(&mut value, &moment.samples);
+    let (message, _) = net.forger().finish(value, Signing::Valid).unwrap();
+    let control = net.control_for(&message, 0).unwrap();
+    net.inject(&message, 0);
+    let held = catch(|| net.check_unchanged(0, control, &message)).unwrap_err();
+    assert!(held.contains(why) && held.contains("no penalty and changes chain.records"), "{held}");
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn a_stored_vote_needs_its_signature() {
+    let mut net = start(4, "Nullify").1.net.clone();
+    let mut entries = net.hosts[1].journal.iter().map(|record| Entry::from_bytes(&record.bytes));
+    let Some(Ok(Entry::Vote(mut vote))) =
+        entries.rfind(|entry| matches!(entry, Ok(Entry::Vote(_))))
+    else {
+        panic!("it has voted")
+    };
+    net.check_journal(1, &[Entry::Vote(vote)]);
+    vote.signature.0[0] ^= 1;
+    let stored = catch(|| net.check_journal(1, &[Entry::Vote(vote)])).unwrap_err();
+    assert!(stored.contains("it stores an invalid record"), "{stored}");
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn a_view_needs_the_votes_of_the_one_before() {
+    let mut net = start(4, "Nullify").1.net.clone();
+    net.check_view(1);
+    net.watch().voters.values_mut().for_each(|voters| voters.retain(|voter| *voter == 1));
+    assert!(catch(|| net.check_view(1)).unwrap_err().contains("at most 2 have voted"));
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn a_node_with_raised_limits_exceeds_the_budgets() {
+    let surge = [Step::new(Verb::Surge, 0)];
+    let unpaced = prepare(2, Flaws::NONE, |plan| plan.config.mesh.allowance.frames.burst *= 2);
+    for (kind, rule) in
+        [("AskEnds", "more frames on a link than 5000"), ("Hello", "accepts 20001 frames")]
+    {
+        let excess = failure(&unpaced, kind, &surge);
+        assert!(excess.contains(rule), "{excess}");
+    }
+
+    // The queue has a limit, so its growth ends.
+    let roomy = prepare(6, Flaws::NONE, |plan| plan.config.mesh.lane_bytes = 2 << 20);
+    let growth = failure(&roomy, "AskShares", &[Step::new(Verb::Flood, flood::Origin::Deaf as u8)]);
+    assert!(growth.contains("and the budget is"), "{growth}");
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn the_sweep_has_deep_forgeries_that_are_valid_and_boundaries_of_the_state() {
+    let inputs = moments().sweep(1);
+    let steps_of = |situation: u8, kind: &str, verb: Verb| {
+        let is_wanted = |input: &&Input| {
+            (input.situation, kinds::name_of(input.kind), input.steps[0].verb)
+                == (situation, kind, verb)
+        };
+        let steps = |input| transcript::record(|| moments().run(input)).1.join("\n");
+        String::from_iter(inputs.iter().filter(is_wanted).map(steps))
+    };
+    // The guest has 600 chips, and the table's minimum is far below.
+    let amounts = steps_of(0, "Transaction", Verb::SendBoundary);
+    assert!(amounts.contains("amount: 10 → 601"), "{amounts}");
+    let entries = steps_of(1, "Entry", Verb::SendBoundary);
+    assert!(entries.contains(" → Absent("), "{entries}");
+    let receipts = steps_of(24, "Receipt", Verb::SendOtherAnswer);
+    assert!(receipts.contains("kept from the held answer: subject"), "{receipts}");
+    let votes = steps_of(5, "Decided", Verb::Edit);
+    assert!(votes.contains("votes.voter: 2 → 3"), "{votes}");
 }
 
 #[test]

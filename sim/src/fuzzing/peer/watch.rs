@@ -23,6 +23,7 @@ use bitcraps_protocol::time::Time;
 use super::host::{Plan, Process};
 use super::kinds::Role;
 use super::net::Net;
+use super::outputs::Voters;
 use super::play::HOST;
 use crate::checks::{Check, Checks, Heard};
 use crate::plan::Roles;
@@ -38,6 +39,7 @@ pub(super) struct Watch {
     /// node counts, because only its messages are forged.
     blocks: BTreeMap<BlockHash, Option<State>>,
     dice: Vec<(TableId, Round, Dice)>,
+    pub(super) voters: Voters,
     /// The last header of each node that has been checked.
     tips: BTreeMap<usize, Header>,
     /// The lines of honest users, with their authors and rooms. No two have the same words.
@@ -62,6 +64,7 @@ impl Watch {
             has_branches: false,
             blocks: BTreeMap::new(),
             dice: Vec::new(),
+            voters: Voters::new(),
             tips: BTreeMap::new(),
             lines: BTreeMap::new(),
             letters: BTreeMap::new(),
@@ -103,7 +106,13 @@ impl Net {
     }
 
     #[track_caller]
-    fn require(&self, holds: bool, check: Check, node: usize, message: impl FnOnce() -> String) {
+    pub(super) fn require(
+        &self,
+        holds: bool,
+        check: Check,
+        node: usize,
+        message: impl FnOnce() -> String,
+    ) {
         if !holds && node != self.plan.neighbour {
             self.fail(check, node, &message());
         }
@@ -126,14 +135,10 @@ impl Net {
         });
     }
 
-    pub(super) fn check_record(&mut self, node: usize, record: &Record) {
+    pub(super) fn check_record(&mut self, node: usize, label: Label, entry: &Entry) {
         self.check(node, |checks, now| {
-            checks.written(
-                now,
-                node,
-                &Entry::from_bytes(&record.bytes).expect("a record can be read"),
-            );
-            if let Label::Base { height, follows: false } = record.label {
+            checks.written(now, node, entry);
+            if let Label::Base { height, follows: false } = label {
                 checks.fetched(node, height);
             }
         });
@@ -217,6 +222,7 @@ impl Net {
                 self.state_of(node, header);
             }
         } else if let Some(full) = host.node().filter(|_| tip.height > Height(0)) {
+            self.validity().learn_state(full.state());
             self.watch().blocks.insert(tip.hash(), Some(full.state().clone()));
             self.check(node, |checks, now| {
                 checks.came_to_rest(now, node);
@@ -286,6 +292,9 @@ impl Net {
     }
 
     pub(super) fn check_light_event(&mut self, node: usize, event: LightEvent) {
+        if let LightEvent::Output(LightOutput::Keep(bytes)) = &event {
+            self.check_stored(node, "header chain", |validity| validity.saved_headers(bytes));
+        }
         let host = self.host(node);
         match event {
             LightEvent::Output(LightOutput::Keep(bytes)) => host.saved_headers = Some(bytes),

@@ -1,0 +1,65 @@
+//! The parts of a message that its receiver may rightly leave unverified, while it uses the rest.
+
+use bitcraps_protocol::beacon::CoinShare;
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::StateEntry;
+use bitcraps_protocol::consensus::{Decided, Message, Vote};
+use bitcraps_protocol::light::{Found, PushMessage, Response};
+use bitcraps_protocol::node::tap::Content;
+use bitcraps_protocol::simulation::{Agreement, Packet};
+use bitcraps_protocol::wire::List;
+
+use super::{Validity, Verdict, any};
+
+impl Validity {
+    /// Checks the parts of a message on which its receiver acts. `tip` is a light node's.
+    pub(crate) fn needed_parts(&self, content: &Content, tip: Option<&Header>) -> Verdict {
+        let Err(error) = self.message(content) else { return Ok(()) };
+        // A finalize vote and its share count separately.
+        let either = |epoch, vote: &Vote, key, share: &CoinShare| {
+            self.vote(epoch, vote).or_else(|_| self.share(key, vote.view(), vote.voter, share))
+        };
+        // A light node does not verify the finalization of its newest header again.
+        let holder = || Self { held: tip.copied(), ..self.clone() };
+        // A node skips the final blocks that it has, and those after the end of its epoch.
+        let any_block =
+            |blocks: &[Decided]| any(blocks.iter().map(|block| self.decided(block)), error);
+        if let Content::Packet(packet) = content {
+            match packet.clone().into_agreement() {
+                Ok((epoch, Agreement::Finalize { vote, key, share })) => {
+                    return either(epoch, &vote, key, &share);
+                }
+                Ok((_, Agreement::Consensus(Message::Decided(blocks)))) => {
+                    return any_block(&blocks);
+                }
+                Err(Packet::Ends(ends)) => return any_block(&ends),
+                Ok(_) | Err(_) => {}
+            }
+        }
+        match (content, tip) {
+            (Content::Packet(Packet::Light(Response { found: Found::Entry(entry, _), .. })), _) => {
+                match &**entry {
+                    // The end of an epoch proves itself, and the headers after it need it.
+                    StateEntry::End(end) => self.end(end),
+                    _ => holder().message(content),
+                }
+            }
+            // So does a receipt, if the headers with it are of a later epoch.
+            (
+                Content::Packet(Packet::Light(
+                    response @ Response { found: Found::Receipt(_), .. },
+                )),
+                _,
+            ) => self.response(&Response { trail: None, ..response.clone() }),
+            // It skips a pushed receipt whose validators it does not know yet.
+            (Content::Push(PushMessage::Push(push)), Some(tip)) => {
+                let (mut push, mut receipts) = (push.clone(), push.receipts.to_vec());
+                receipts.retain(|receipt| receipt.header.epoch <= tip.epoch);
+                push.receipts = List::new(receipts).expect("there are no more than before");
+                holder().push(&push)
+            }
+            (_, Some(_)) => holder().message(content),
+            (_, None) => Err(error),
+        }
+    }
+}
