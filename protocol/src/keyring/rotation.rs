@@ -234,9 +234,11 @@ impl Endorsed {
         validators: &[PeerId],
         context: &Context,
     ) -> Result<bool, EndorsementError> {
-        let known: BTreeSet<ValidatorIndex> = self.by().collect();
-        let news = other.endorsements.iter().filter(|(index, _)| !known.contains(index));
-        let news: Vec<(ValidatorIndex, Signature)> = news.copied().collect();
+        let known: BTreeMap<ValidatorIndex, Signature> =
+            self.endorsements.iter().copied().collect();
+        // The copy is relayed as it is, so another signature of a known endorser must be valid too.
+        let mut news = other.endorsements.to_vec();
+        news.retain(|(index, signature)| known.get(index) != Some(signature));
         let signed = encode(&self.id());
         for (index, signature) in &news {
             let validator = validators.get(usize::from(index.0)).ok_or(EndorsementError)?;
@@ -244,6 +246,7 @@ impl Endorsed {
                 .verify(Domain::Rotation, context, &signed, signature)
                 .map_err(|_| EndorsementError)?;
         }
+        news.retain(|(index, _)| !known.contains_key(index));
         let is_news = !news.is_empty();
         self.merge(news);
         Ok(is_news)
