@@ -38,6 +38,14 @@ pub struct Promises {
     overridden: bool,
 }
 
+#[cfg(feature = "simulation")]
+impl Promises {
+    /// The votes that the node may re-send after a restart.
+    pub fn votes(&self) -> &[Vote] {
+        &self.votes
+    }
+}
+
 impl Consensus {
     /// Enables a checkpoint at every height that is a multiple of `blocks`. By default, checkpoints
     /// are only written on request.

@@ -199,9 +199,7 @@ impl Driver {
             node.begin_with_rules(founded.rules);
             Ok(node)
         };
-        let votes = (0..)
-            .zip(&journal)
-            .filter_map(|(node_index, record)| Some((node_index, vote(record)?)));
+        let votes = (0..).zip(&journal).flat_map(|(position, record)| votes_in(position, record));
         let mut driver = Self {
             founded,
             index,
@@ -372,7 +370,7 @@ impl Driver {
         while let Some(observation) = self.node.observation() {
             if let Observation::Vote(vote) = observation {
                 let durable = self.votes.iter().rev();
-                let durable = durable.filter(|(node, _)| *node < self.durable);
+                let durable = durable.filter(|(position, _)| *position < self.durable);
                 let mut votes = durable.map(|(_, vote)| vote);
                 assert!(votes.any(|it| *it == vote), "{vote:?} leaves before it is durable");
             }
@@ -399,7 +397,7 @@ impl Driver {
                 assert_eq!(position, Position(self.journal.len() as u64), "one total order");
                 // Only the votes of the node under test are observed.
                 if self.double.is_some() {
-                    self.votes.extend(vote(&record).map(|vote| (self.journal.len(), vote)));
+                    self.votes.extend(votes_in(self.journal.len(), &record));
                 }
                 self.journal.push(record);
             }
@@ -428,7 +426,13 @@ impl Seen {
     }
 }
 
-fn vote(record: &Record) -> Option<Vote> {
-    let Ok(Entry::Vote(vote)) = Entry::from_bytes(&record.bytes) else { return None };
-    Some(vote)
+/// Returns the own votes in a record, each with the record's position.
+fn votes_in(position: usize, record: &Record) -> Vec<(usize, Vote)> {
+    match Entry::from_bytes(&record.bytes) {
+        Ok(Entry::Vote(vote)) => vec![(position, vote)],
+        Ok(Entry::Promises(promises)) => {
+            promises.votes().iter().map(|vote| (position, *vote)).collect()
+        }
+        _ => Vec::new(),
+    }
 }
