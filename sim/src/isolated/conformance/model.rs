@@ -308,10 +308,12 @@ impl Model {
     }
 
     fn end_view(&mut self, it: &Harness, view: View, has_succeeded: bool) {
-        let counts =
-            self.timers.is_half_over(it.now) || self.guilty.contains(&it.peers.leader(view));
+        let leader = it.peers.leader(view);
+        // The validator may also find evidence in old votes that it does not have to keep.
+        let has_equivocated = self.guilty.contains(&leader) || self.accused.contains(&leader);
+        let counts = self.timers.is_half_over(it.now) || has_equivocated;
         if view == self.view && !has_succeeded && counts {
-            *self.timeouts.entry(it.peers.leader(view)).or_default() += 1;
+            *self.timeouts.entry(leader).or_default() += 1;
         }
         if view >= self.view {
             self.timers.end_view(it.now, it.peers.leader(self.view), has_succeeded);
