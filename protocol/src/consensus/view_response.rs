@@ -59,6 +59,8 @@ struct Asked {
     /// The time of this node's last response, and the number of earlier ones. Responses back off,
     /// since one request makes all validators respond.
     answered: Option<(Time, u32)>,
+    /// The nonce of that response, until a request with another one has been answered early.
+    answered_nonce: Option<Hash>,
     /// The number of responses that were broadcast.
     broadcasts: u32,
 }
@@ -97,15 +99,16 @@ impl ViewResponses {
     /// Records a request received on `link`.
     fn note(&mut self, requester: ValidatorIndex, nonce: Hash, link: LinkId) {
         let (forwarded, relayed) = Default::default();
-        let (answered, broadcasts) = self
-            .asked
-            .get(&requester)
-            .map_or((None, 0), |before| (before.answered, before.broadcasts));
-        self.asked
-            .insert(requester, Asked { nonce, link, forwarded, relayed, answered, broadcasts });
+        let (answered, answered_nonce, broadcasts) = match self.asked.get(&requester) {
+            Some(before) => (before.answered, before.answered_nonce, before.broadcasts),
+            None => (None, None, 0),
+        };
+        let asked = Asked { nonce, link, forwarded, relayed, answered, answered_nonce, broadcasts };
+        self.asked.insert(requester, asked);
     }
 
-    /// Whether to respond now. If so, returns the number of earlier responses.
+    /// Whether to respond now. If so, returns the number of earlier responses, or 0 for an early
+    /// one.
     fn answer(
         &mut self,
         now: Time,
@@ -115,11 +118,17 @@ impl ViewResponses {
         let asked = self.asked.get_mut(&requester)?;
         let times = match asked.answered {
             None => 0,
-            Some((at, times)) if now.since(at) < pause(reply_timeout, times) => return None,
+            Some((at, times)) if now.since(at) < pause(reply_timeout, times) => {
+                // A requester that has restarted has a new nonce, and has lost the last response.
+                // One early response per pause at most doubles what a faulty one can cause.
+                let is_restarted =
+                    asked.answered_nonce.take_if(|old| *old != asked.nonce).is_some();
+                return is_restarted.then_some(0);
+            }
             Some((at, _)) if is_new_request(now, at, reply_timeout) => 0,
             Some((_, times)) => times.saturating_add(1),
         };
-        asked.answered = Some((now, times));
+        (asked.answered, asked.answered_nonce) = (Some((now, times)), Some(asked.nonce));
         Some(times)
     }
 
@@ -226,5 +235,22 @@ impl Consensus {
         if passes.is_some() {
             self.outputs.push_back(Output::Relay);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_new_nonce_per_pause_is_answered_early() {
+        let (mut responses, requester) = (ViewResponses::new(0), ValidatorIndex(1));
+        let requests = [(0, 1), (1, 1), (2, 2), (3, 3), (500, 3), (501, 3), (502, 4)];
+        let is_answered = requests.map(|(millis, nonce)| {
+            let now = Time::ZERO + Duration::from_millis(millis);
+            responses.note(requester, Hash([nonce; 32]), LinkId(0));
+            responses.answer(now, requester, Duration::from_millis(500)).is_some()
+        });
+        assert_eq!(is_answered, [true, false, true, false, true, false, true]);
     }
 }
