@@ -56,7 +56,7 @@ pub(super) struct Net {
     cause: Vec<Message>,
 }
 
-/// What one event has made a node write and send.
+/// The records and frames that one event has caused at a node.
 #[derive(Default)]
 struct Outputs {
     entries: Vec<Entry>,
