@@ -110,7 +110,12 @@ mod tests {
     #[test]
     fn checks_become_rarer_as_events_add_up() {
         let mut schedule = SelfCheckSchedule::new(10);
-        let checked = Vec::from_iter((1..=100_000).filter(|_| schedule.tick()));
+        let mut checked = Vec::new();
+        for event in 1..=100_000 {
+            if schedule.tick() {
+                checked.push(event);
+            }
+        }
         assert_eq!(checked[..3], [10, 20, 30]);
         assert!((200..250).contains(&checked.len()), "{} checks", checked.len());
     }

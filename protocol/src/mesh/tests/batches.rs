@@ -191,7 +191,8 @@ fn receivers_of_relay(mut cluster: MeshCluster, far: End, validators: &[PeerId])
     let message = words(ACCOUNT, "transfer");
     publish(&mut cluster, 0, core::slice::from_ref(&message));
     cluster.transit.remove(&far);
-    let (&(_, link), frames) = cluster.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
+    let (&(_, link), frames) =
+        cluster.transit.iter_mut().find(|(_, frames)| !frames.is_empty()).unwrap();
     let Some(Wired::Frame(frame)) = frames.pop_front() else { panic!("it is pushed") };
     let (now, mesh) = (cluster.now, &mut cluster.meshes[1]);
     mesh.handle(now, Input::Received { link, frame });

@@ -29,8 +29,10 @@ pub(super) struct Reading {
 pub(super) async fn read(handle: &Handle, bots: BTreeSet<String>) -> Option<Reading> {
     let status = handle.status();
     let links = handle.links();
-    let pages =
-        status.peers.iter().map(|it| (it.peer.to_string(), links.is_page(it.link, it.transport)));
+    let pages = status
+        .peers
+        .iter()
+        .map(|peer| (peer.peer.to_string(), links.is_page(peer.link, peer.transport)));
     let pages: BTreeMap<_, _> = pages.collect();
     let (reply, reading) = oneshot::channel();
     handle.query(move |node| {
@@ -55,7 +57,8 @@ pub(super) fn linked(handle: &Handle, in_tournament: bool) -> Linked {
 
 fn of_state(state: &State, time: BlockTime, host: PeerId) -> Option<Reading> {
     let id = state.game(&host)?.table;
-    let keys = |players: &[Player]| players.iter().map(|it| PeerId(it.0).to_string()).collect();
+    let keys =
+        |players: &[Player]| players.iter().map(|player| PeerId(player.0).to_string()).collect();
     let table = state.table(id).map(|entry| &entry.table);
     let bans = table.map(|it| Bans { removed: keys(it.removed()), muted: keys(it.muted()) });
     Some(Reading { scene: Scene::of(state, time, host)?, table: id.0, bans })
