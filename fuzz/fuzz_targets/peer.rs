@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::{env, fs, io, process};
 
-use bitcraps_sim::fuzzing::{explain, peer};
+use bitcraps_fuzz::simulated::{explain, peer};
 
 static IS_ALONE: LazyLock<bool> = LazyLock::new(|| flag("--alone").is_some());
 

@@ -1,2 +1,2 @@
 #![no_main]
-bitcraps_fuzz::explained_target!(bitcraps_sim::fuzzing::transactions);
+bitcraps_fuzz::explained_target!(bitcraps_fuzz::simulated::transactions);

@@ -1,2 +1,2 @@
 #![no_main]
-bitcraps_fuzz::explained_target!(bitcraps_sim::fuzzing::world);
+bitcraps_fuzz::explained_target!(bitcraps_fuzz::simulated::world);

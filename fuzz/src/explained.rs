@@ -24,7 +24,7 @@ macro_rules! explained_target {
 
         impl std::fmt::Debug for Input<'_> {
             fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                formatter.write_str(&bitcraps_sim::fuzzing::explain($body, self.0))
+                formatter.write_str(&$crate::simulated::explain($body, self.0))
             }
         }
 

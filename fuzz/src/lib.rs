@@ -2,11 +2,19 @@
 //! test.
 
 mod explained;
+#[cfg(feature = "peer")]
+pub mod simulated;
 
 use bitcraps_protocol::fuzzing::{DIRECTOR, NIGHT, SIGNATURES, TARGETS, Target};
 
 /// Returns all targets.
 pub fn targets() -> impl Iterator<Item = Target> {
+    list().into_iter()
+}
+
+/// Not inlined, for the reason that `simulated` gives.
+#[inline(never)]
+fn list() -> Vec<Target> {
     let targets = TARGETS.into_iter().chain([SIGNATURES, NIGHT, DIRECTOR]);
     #[cfg(feature = "simulator")]
     let targets = targets
@@ -15,12 +23,13 @@ pub fn targets() -> impl Iterator<Item = Target> {
             let mut with_oracle = bitcraps_sim::fuzzing::ORACLE_TARGETS.into_iter();
             with_oracle.find(|target| target.name == core.name).unwrap_or(core)
         })
-        .chain(bitcraps_sim::fuzzing::TARGETS)
-        .chain([bitcraps_sim::fuzzing::peer::TARGET]);
+        .chain(bitcraps_sim::fuzzing::TARGETS);
+    #[cfg(feature = "peer")]
+    let targets = targets.chain([bitcraps_sim::fuzzing::peer::TARGET]);
     #[cfg(feature = "drivers")]
     let targets =
         targets.chain(bitcraps_host::fuzzing::TARGETS).chain(bitcraps_smol::fuzzing::TARGETS);
-    targets
+    targets.collect()
 }
 
 /// Returns the targets that the program's arguments name, or all if there are none. Exits with 2

@@ -1,7 +1,7 @@
 //! A driver for one node that checks after every event that the node obeys its interface contract.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, rules};
@@ -60,11 +60,15 @@ pub(super) struct Founded {
 }
 
 /// A network of each shape under each version of the rules.
-static NETWORKS: LazyLock<Vec<Founded>> = LazyLock::new(|| {
-    let shapes = [Shape::Alone, Shape::Four, Shape::Private, Shape::FaultyDealer];
-    let under = |version| shapes.map(|shape| Founded::new(shape, version));
-    (rules::FIRST..=rules::NEWEST).flat_map(under).collect()
-});
+fn networks() -> &'static [Founded] {
+    // A `LazyLock` would point to this code, and `fuzz/rustc` would then compile it for `peer` too.
+    static NETWORKS: OnceLock<Vec<Founded>> = OnceLock::new();
+    NETWORKS.get_or_init(|| {
+        let shapes = [Shape::Alone, Shape::Four, Shape::Private, Shape::FaultyDealer];
+        let under = |version| shapes.map(|shape| Founded::new(shape, version));
+        (rules::FIRST..=rules::NEWEST).flat_map(under).collect()
+    })
+}
 
 /// Caches the peers' cryptography across inputs. The node under test computes everything itself.
 static SHARED: LazyLock<Shared> = LazyLock::new(Shared::new);
@@ -124,7 +128,8 @@ impl Shape {
 impl Founded {
     /// Returns the network of this shape that starts with these rules.
     pub(super) fn get(shape: Shape, rules: u32) -> &'static Self {
-        let network = NETWORKS.iter().find(|it| (it.shape, it.rules) == (shape, rules));
+        let network =
+            networks().iter().find(|network| (network.shape, network.rules) == (shape, rules));
         network.expect("the rules exist")
     }
 

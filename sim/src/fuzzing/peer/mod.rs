@@ -31,7 +31,7 @@ mod tests;
 mod unchanged;
 mod watch;
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use bitcraps_protocol::fuzzing::Target;
 use bitcraps_protocol::rng::Rng;
@@ -47,9 +47,6 @@ use stage::{Moment, Situation};
 /// The target. Its seeds deliver the held message of each moment.
 pub const TARGET: Target = Target { name: "peer", body: run, seeds };
 
-static MOMENTS: LazyLock<Result<Moments, String>> =
-    LazyLock::new(|| Moments::prepare(&SITUATIONS, Flaws::default()));
-
 /// The moments of each situation.
 struct Moments(Vec<Vec<Moment>>);
 
@@ -60,7 +57,7 @@ pub fn run(bytes: &[u8]) {
 
 /// Returns the simplest input that it finds to break the same rule, or `None` if this one passes.
 pub fn shrink(bytes: &[u8]) -> Option<Vec<u8>> {
-    let Ok(moments) = &*MOMENTS else { return Some(Vec::new()) };
+    let Ok(moments) = prepared() else { return Some(Vec::new()) };
     Some(moments.shrink(Input::decode(bytes))?.encode())
 }
 
@@ -85,7 +82,13 @@ fn seeds() -> Vec<Vec<u8>> {
 }
 
 fn moments() -> &'static Moments {
-    MOMENTS.as_ref().unwrap_or_else(|failure| panic!("{failure}"))
+    prepared().as_ref().unwrap_or_else(|failure| panic!("{failure}"))
+}
+
+fn prepared() -> &'static Result<Moments, String> {
+    // A `LazyLock` would point to the scripts, and `fuzz/rustc` would then compile them twice.
+    static MOMENTS: OnceLock<Result<Moments, String>> = OnceLock::new();
+    MOMENTS.get_or_init(|| Moments::prepare(&SITUATIONS, Flaws::default()))
 }
 
 impl Moments {
