@@ -45,7 +45,8 @@ fn inputs(target: &Target) -> String {
     if target.name == "peer" {
         inputs.extend(bitcraps_fuzz::simulated::peer::sweep());
     }
-    let to_hex = |input: &Vec<u8>| String::from_iter(input.iter().map(|byte| format!("{byte:02x}")));
+    let to_hex =
+        |input: &Vec<u8>| String::from_iter(input.iter().map(|byte| format!("{byte:02x}")));
     Vec::from_iter(inputs.iter().map(to_hex)).join(" ")
 }
 
