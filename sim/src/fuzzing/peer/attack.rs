@@ -150,6 +150,8 @@ impl Attack<'_> {
                 transcript::step(|| {
                     format!("the user of {} acts: {play:?} (other user: {other})", plan.name(node))
                 });
+                // A refused command changes nothing, and so would leave a timer overdue.
+                self.run_due_timers(node);
                 self.net.play(node, play, other);
                 self.has_effect = true;
             }
@@ -180,6 +182,13 @@ impl Attack<'_> {
         transcript::step(|| format!("up to {span:?} pass"));
         let end = self.net.now + span;
         while self.net.events < MAX_EVENTS && self.net.step(end) {}
+    }
+
+    /// A wait can end while timers of the same instant are left.
+    fn run_due_timers(&mut self, node: usize) {
+        if self.net.hosts[node].deadline.is_some_and(|due| due <= self.net.now) {
+            self.net.give(node, Event::Tick);
+        }
     }
 
     fn wait_for_timer(&mut self, node: usize, choice: u8) {
@@ -371,9 +380,7 @@ impl Attack<'_> {
 
     fn deliver(&mut self, message: &Message, node: usize, is_forged: bool) {
         // Timers that are due must not look like effects of the message.
-        if self.net.hosts[node].deadline.is_some_and(|due| due <= self.net.now) {
-            self.net.give(node, Event::Tick);
-        }
+        self.run_due_timers(node);
         let is_forged = is_forged || self.net.lacks_seal(message, node);
         let before = is_forged.then(|| self.net.progress(node));
         let mut control = None;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bitcraps_protocol::event::Event;
 use bitcraps_protocol::keyring::NetworkKey;
+use bitcraps_protocol::light::SubmitStatus;
 use bitcraps_protocol::node::tap::{Content, Message};
 use bitcraps_protocol::simulation::Packet;
 
@@ -38,7 +39,7 @@ const BOOKKEEPING: [&str; 14] = [
 ];
 
 /// The further fields that these kinds of message may change.
-const EXCEPTIONS: [(&[&str], &[&str]); 7] = [
+const EXCEPTIONS: [(&[&str], &[&str]); 8] = [
     // A vote from its author's own link shows activity, and is verified only when it is needed.
     (
         &["Notarize", "Nullify", "Finalize", "FinalizeWithShare"],
@@ -54,6 +55,12 @@ const EXCEPTIONS: [(&[&str], &[&str]); 7] = [
     ),
     // A light node asks about a known transaction by sending it again, with any signature.
     (&["Transaction"], &["sync.clients", "sync.proofs.transactions"]),
+    // The record of a night that the node does not follow is skipped. The rest of an answer counts,
+    // and any message about nights makes the node send the requests and probes that are due.
+    (
+        &["Night"],
+        &["nights.links", "sync.nights.links", "outbox.peers.capabilities", "sync.capabilities"],
+    ),
     // A light node asks or subscribes again.
     (
         &["Headers", "Entry", "Leaves"],
@@ -120,12 +127,10 @@ impl Net {
         ) else {
             return;
         };
-        // A seal proves that its sender is a member, whatever it contains.
-        let has_key = self.plan.roles[self.plan.neighbour] != Role::Relay;
-        if has_key && message.sealed.is_some() && message.gossip.is_none() {
-            let hello = Message { content: Content::Packet(Packet::Hello), ..*message };
+        if let Some(packet) = self.valid_part(message) {
+            let part = Message { content: Content::Packet(packet), ..*message };
             let frame =
-                self.tap.write(&hello, self.plan.peer(self.plan.neighbour), self.plan.peer(node));
+                self.tap.write(&part, self.plan.peer(self.plan.neighbour), self.plan.peer(node));
             control.handle(self.now, Event::Received { link, frame: frame.expect("it is short") });
         }
         control.handle(self.now, Event::Tick);
@@ -139,6 +144,21 @@ impl Net {
         self.require(changed.is_empty(), Check::Signature, node, || {
             format!("{why}, but the {kind} has no penalty and changes {}", changed.join(", "))
         });
+    }
+
+    /// Returns what an invalid message rightly tells its receiver all the same.
+    fn valid_part(&self, message: &Message) -> Option<Packet> {
+        let has_key = self.plan.roles[self.plan.neighbour] != Role::Relay;
+        let is_sealed = has_key && message.sealed.is_some() && message.gossip.is_none();
+        match message.content {
+            // A false proof of inclusion still claims that the peer has the transaction.
+            Content::Packet(Packet::Reaction { id, reaction: SubmitStatus::Final { .. } }) => {
+                Some(Packet::Reaction { id, reaction: SubmitStatus::Taken })
+            }
+            // A seal proves that its sender is a member, whatever it contains.
+            _ if is_sealed => Some(Packet::Hello),
+            _ => None,
+        }
     }
 }
 
