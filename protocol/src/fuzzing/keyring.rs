@@ -19,8 +19,6 @@ const MEMBERS: usize = 6;
 /// The index of the validator that signs anything.
 const HOSTILE: usize = 0;
 const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
-/// The maximum number of rotations that a node may hold without enough endorsements.
-const MOST_PENDING: usize = 8;
 
 struct KeyringCluster {
     now: Time,
@@ -58,8 +56,9 @@ pub fn keyring(bytes: &[u8]) {
             break;
         }
         cluster.step(&mut choices, &validators);
-        let most = cluster.rings.iter().map(|ring| ring.pending().count()).max();
-        assert!(most <= Some(MOST_PENDING), "what waits is bounded");
+        for ring in &cluster.rings {
+            assert_eq!(ring.self_check(cluster.now), Ok(()));
+        }
     }
     cluster.settle();
 }

@@ -13,10 +13,18 @@ use crate::identity::{Keypair, ProofOfWork};
 use crate::rng::Rng;
 use crate::session::{LocalIdentity, Outcome, Session};
 use crate::wire::Hash;
+use crate::wire::limits::MESSAGE_BYTES;
 
 const BITS: u8 = 4;
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 128;
+/// The start of an input in which the peer itself is hostile.
+const HOSTILE_PEER: &[u8] = b"hostile:";
+/// The flags of a record's first and last fragment.
+const FIRST: u8 = 1;
+const LAST: u8 = 2;
+/// The most records that a hostile peer sends: enough for two messages of the smallest fragments.
+const HOSTILE_RECORDS: usize = 4_096;
 
 static IDENTITIES: LazyLock<[LocalIdentity; 2]> = LazyLock::new(|| {
     [1, 2].map(|seed| {
@@ -52,14 +60,21 @@ struct Link {
 /// An established end knows its peer's identity. It receives only messages that the peer sealed: in
 /// order and without gaps on a stream, and at most once on a datagram link. A fault is permanent,
 /// and occurs only after the attacker has interfered.
+///
+/// After the prefix `hostile:`, the peer seals fragments with any flags instead. Its receiver must
+/// reassemble exactly the well-formed messages, and never buffer more than the longest.
 pub fn session(bytes: &[u8]) {
-    let mut choices = Choices::new(bytes);
+    let hostile = bytes.strip_prefix(HOSTILE_PEER);
+    let mut choices = Choices::new(hostile.unwrap_or(bytes));
     let kind = choices.pick(&[LinkKind::Stream, LinkKind::Datagram]);
     let mtu = choices.pick(&[Session::MIN_MTU, 300, 512, 4096, 1 << 20]);
     let [alice, bob] = &*IDENTITIES;
     let (left, first) = Session::initiate(alice, Rng::new([1; 32]), mtu, kind);
     let right = Session::accept(bob, Rng::new([2; 32]), mtu, kind);
     let mut link = Link { kind, ends: [End::new(left, Some(first)), End::new(right, None)] };
+    if hostile.is_some() {
+        return link.send_hostile_fragments(&mut choices);
+    }
     for _ in 0..STEPS {
         if choices.is_over() {
             break;
@@ -135,6 +150,47 @@ impl Link {
         }
     }
 
+    /// Completes the handshake, and then compares the receiver with a model of reassembly.
+    fn send_hostile_fragments(&mut self, choices: &mut Choices<'_>) {
+        for from in [0, 1, 0] {
+            let frame = self.ends[from].flight.pop_front().expect("a handshake has three steps");
+            self.arrive(from, frame);
+        }
+        let [sender, receiver] = self.ends.each_mut().map(|end| &mut end.session);
+        let overhead = sender.seal_any_record(FIRST | LAST, 0).map(|empty| {
+            assert_eq!(receiver.handle(&empty), Ok(vec![Outcome::Message(Bytes::new())]));
+            empty.len()
+        });
+        let overhead = overhead.expect("the session is open");
+        let (mut buffered, mut sent) = (None, 0);
+        while !choices.is_over() && sent < HOSTILE_RECORDS {
+            let (flags, length) = (choices.below(5) as u8, choices.pick(&[usize::MAX, 0, 1, 200]));
+            for _ in 0..choices.pick(&[1, 2, 7, HOSTILE_RECORDS / 2]) {
+                let frame = sender.seal_any_record(flags, length).expect("the session is open");
+                let total = buffered.unwrap_or(0) + frame.len() - overhead;
+                let is_legal = flags <= FIRST | LAST
+                    && (flags & FIRST != 0) == buffered.is_none()
+                    && (self.kind == LinkKind::Stream || flags == FIRST | LAST)
+                    && total <= MESSAGE_BYTES;
+                let Ok(outcomes) = receiver.handle(&frame) else {
+                    return assert!(!is_legal, "a legal record with flags {flags} is a fault");
+                };
+                assert!(is_legal, "a record with flags {flags} is accepted, with {total} bytes");
+                let is_complete = flags & LAST != 0;
+                let message = is_complete.then(|| Outcome::Message(vec![0; total].into()));
+                assert!(outcomes == Vec::from_iter(message), "it reassembles something else");
+                buffered = (!is_complete).then_some(total);
+                assert_eq!(receiver.held(), buffered.unwrap_or(0));
+                sent += 1;
+                // Long messages would make the input slow.
+                if is_complete && total > 1_000 {
+                    sent += 64;
+                    break;
+                }
+            }
+        }
+    }
+
     /// Delivers a frame from the end `from` to the other.
     fn arrive(&mut self, from: usize, frame: Bytes) {
         let [left, right] = &mut self.ends;
@@ -184,7 +240,7 @@ fn change(frame: &mut Vec<u8>, choices: &mut Choices<'_>) {
 }
 
 /// Inputs with a handshake and messages of every length in both directions, one of them with a
-/// modified frame.
+/// modified frame; and with a hostile peer.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (kind, mtu, disturbed) in [(0, 4, None), (1, 4, None), (0, 0, Some(8)), (1, 2, Some(7))] {
@@ -204,6 +260,15 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
             decisions.put(step, 10).put(0, 2).put(9, 1 << 16).put(2, 4).put(3, 8);
         }
         seeds.push(decisions.into_bytes());
+    }
+    for (kind, mtu) in [(0, 3), (1, 3)] {
+        // A message in two fragments, and then one that never ends.
+        let mut decisions = Decisions::default();
+        decisions.put(kind, 2).put(mtu, 5);
+        for (flags, count) in [(FIRST, 0), (LAST, 0), (FIRST, 0), (0, 3)] {
+            decisions.put(flags.into(), 5).put(0, 4).put(count, 4);
+        }
+        seeds.push([HOSTILE_PEER, &decisions.into_bytes()].concat());
     }
     seeds
 }

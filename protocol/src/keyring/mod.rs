@@ -16,6 +16,8 @@ mod approvers;
 mod key;
 mod pairwise;
 mod rotation;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 #[cfg(test)]
 mod tests;
 

@@ -35,6 +35,8 @@ thread_local! {
         vec![Start::hosting(rules::REDRAW), Start::governing(rules::REDRAW)],
         vec![Start::hosting(rules::NEWEST), Start::governing(rules::NEWEST)],
     ];
+    /// Random operations rarely lead here.
+    static OVERBOOKED: Start = Start::overbooked();
 }
 
 /// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
@@ -57,11 +59,16 @@ pub(super) fn play(bytes: &[u8], observe: impl FnMut(&Model)) -> Result<(), Stri
     let version = if is_guided { rules::NEWEST } else { rules_of(bytes) };
     let mut choices = Choices::new(bytes);
     let first = usize::from(choices.byte());
-    STARTS.with(|starts| {
-        let starts = &starts[(version - rules::FIRST) as usize];
-        let start = &starts[if is_guided { 0 } else { first % starts.len() }];
+    let play = |start: &Start| {
         transcript::situation(|| format!("rules {version}, {}", start.name));
         play_from(start, is_guided, &mut choices, observe)
+    };
+    if is_guided && first % 4 == 3 {
+        return OVERBOOKED.with(play);
+    }
+    STARTS.with(|starts| {
+        let starts = &starts[(version - rules::FIRST) as usize];
+        play(&starts[if is_guided { 0 } else { first % starts.len() }])
     })
 }
 
@@ -109,6 +116,18 @@ impl Start {
         let secret = network.start_night(rules);
         Self::of(
             "one validator, player 0 hosts a game and has 10 on the pass line",
+            network,
+            vec![secret],
+        )
+    }
+
+    /// The same under the newest rules, with more players waiting for approval than there are places.
+    fn overbooked() -> Self {
+        let mut network = Network::new(1);
+        let secret = network.start_night(rules::NEWEST);
+        network.overbook();
+        Self::of(
+            "one validator, player 0 hosts a game whose last place three players ask for",
             network,
             vec![secret],
         )

@@ -3,7 +3,7 @@
 use bitcraps_protocol::beacon::ShareSecret;
 use bitcraps_protocol::beacon::generation::{Participant, Step};
 use bitcraps_protocol::block::{Header, Height, Parent, ValidatorIndex};
-use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
     Chain, Genesis, Operation, Slot, TableId, Transaction, TransactionId,
 };
@@ -63,6 +63,20 @@ impl Network {
         self.submit(0, GameOperation::Invite(terms).into());
         self.advance();
         share
+    }
+
+    /// Replaces that invitation by one with a single place and approval, which three actors claim.
+    pub(crate) fn overbook(&mut self) {
+        let (key, buy_in, expires) = (link(0).peer(), Chips(600), BlockTime(u64::MAX));
+        let terms = InvitationTerms { key, buy_in, places: 1, expires, needs_approval: true };
+        self.submit(0, GameOperation::Invite(terms).into());
+        self.advance();
+        for guest in 1..=3 {
+            let [host, peer] = [0, guest].map(|actor| self.actors[actor].address.peer);
+            let claim = Claim::sign(&link(0), self.chain.network(), host, peer);
+            self.submit(guest, GameOperation::Claim(claim).into());
+        }
+        self.advance();
     }
 
     fn generate_dice_key(&mut self) -> ShareSecret {

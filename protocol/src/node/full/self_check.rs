@@ -17,6 +17,8 @@ impl Node {
         }
         self.mesh.self_check(self.now)?;
         self.consensus.self_check()?;
+        self.dice.self_check()?;
+        self.privacy.keyring().self_check(self.now)?;
         self.chain.self_check()?;
         self.chain.check_removals()?;
         self.pending.self_check(self.now, &self.chain, &self.signer.peer())?;

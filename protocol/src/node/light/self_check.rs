@@ -15,6 +15,7 @@ impl LightNode {
             return Ok(());
         }
         self.mesh.self_check(self.now)?;
+        self.keyring.self_check(self.now)?;
         let open = OpenLinks::new(self.mesh.established_links());
         self.check_queries(&open)?;
         self.subscriber.self_check(self.now, &open)?;

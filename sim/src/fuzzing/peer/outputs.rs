@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::consensus::{self, Decided, Request, Statement, Vote};
 use bitcraps_protocol::event::{Event, LinkId};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::node::tap::{Content, Message};
+use bitcraps_protocol::simulation::{Agreement, Packet};
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use bytes::Bytes;
 
@@ -42,8 +44,20 @@ impl Net {
                 self.watch().voters.entry(vote.view()).or_default().insert(node);
             }
         }
-        for entry in entries {
+        for (position, entry) in entries.iter().enumerate() {
             self.check_stored(node, "record", |validity| validity.record(entry));
+            self.check_order(node, &entries[..position], entry);
+        }
+    }
+
+    /// S5: a sync may end after any record, so a block must precede the vote for it.
+    fn check_order(&self, node: usize, earlier: &[Entry], entry: &Entry) {
+        if let Entry::Vote(Vote { statement: Statement::Notarize { block, .. }, .. }) = entry {
+            let is_block =
+                |entry: &Entry| matches!(entry, Entry::Block(stored) if stored.hash() == *block);
+            self.require(earlier.iter().any(is_block), Check::Durability, node, || {
+                "it journals a notarize vote before its block".into()
+            });
         }
     }
 
@@ -91,6 +105,9 @@ impl Net {
                 messages = self.hosts[node].tap.read(frame, plan.peer(node), plan.peer(*peer));
                 messages.iter().for_each(|message| self.check_message(node, message));
             }
+            if *peer == plan.neighbour {
+                messages.iter().for_each(|reply| self.check_end_is_next(node, reply, cause));
+            }
             let traffic = &mut self.host(node).traffic;
             let verdict = if *peer == plan.neighbour {
                 traffic.sent_to_neighbour(now, *link, frame, &messages)
@@ -100,6 +117,23 @@ impl Net {
             if let Err(excess) = verdict {
                 self.fail(Check::Bounds, node, &excess);
             }
+        }
+    }
+
+    /// E9: the end of an epoch is of use only to a neighbour that has all blocks before it.
+    fn check_end_is_next(&self, node: usize, reply: &Message, cause: &[Message]) {
+        if let [request] = cause
+            && let Some(consensus::Message::Request(Request::Decided { from })) =
+                of_consensus(request)
+            && let Some(consensus::Message::Decided(blocks)) = of_consensus(reply)
+            && let Some(closing) = blocks.first().and_then(Decided::as_end)
+        {
+            self.require(closing.height < *from, Check::Liveness, node, || {
+                format!(
+                    "asked for block {from}, it skips to the end after block {}",
+                    closing.height
+                )
+            });
         }
     }
 
@@ -158,5 +192,15 @@ impl Net {
         if let Content::Push(PushMessage::Subscribe(subscription)) = &message.content {
             self.validity().learn_subscription(&subscription.keys);
         }
+    }
+}
+
+fn of_consensus(message: &Message) -> Option<&consensus::Message> {
+    match &message.content {
+        Content::Packet(
+            Packet::Consensus(message)
+            | Packet::InEpoch { agreement: Agreement::Consensus(message), .. },
+        ) => Some(message),
+        _ => None,
     }
 }

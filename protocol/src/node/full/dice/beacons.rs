@@ -43,6 +43,11 @@ impl Beacons {
         Some(beacon)
     }
 
+    #[cfg(any(test, feature = "simulation"))]
+    pub(super) fn all(&self) -> impl Iterator<Item = &Beacon> {
+        self.by_key.values()
+    }
+
     pub(super) fn handle_all(&mut self, now: Time, input: beacon::Input) {
         self.by_key.values_mut().for_each(|beacon| beacon.handle(now, input));
     }

@@ -3,6 +3,8 @@
 
 mod beacons;
 mod keygen;
+#[cfg(any(test, feature = "simulation"))]
+mod self_check;
 
 use alloc::vec::Vec;
 
