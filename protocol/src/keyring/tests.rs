@@ -244,3 +244,14 @@ fn a_supplement_gives_only_its_recipient_the_key() {
     assert_eq!(late.hear(NOW, &supplemented), Ok(Heard::Known));
     assert_eq!(late.kept(), member.kept());
 }
+
+#[test]
+fn a_key_copy_with_a_wrong_tag_is_not_opened() {
+    let rotation = Rotation::make(&first_key(), CONTEXT.network, &members(1)).unwrap();
+    assert_eq!(rotation.open(&keypair(0), CONTEXT.network), Some(first_key()));
+    // The encoding ends with the only copy's tag.
+    let mut bytes = encode(&rotation);
+    *bytes.last_mut().unwrap() ^= 1;
+    let changed: Rotation = decode(&bytes, bytes.len()).unwrap();
+    assert_eq!(changed.open(&keypair(0), CONTEXT.network), None);
+}

@@ -321,3 +321,39 @@ fn a_changed_first_message_is_noticed_by_the_second() {
     let second = reply(&accept(&BOB, MTU, LinkKind::Stream).handle(&Bytes::from(changed)).unwrap());
     assert_eq!(left.handle(&second), Err(Fault::Handshake));
 }
+
+#[test]
+fn handshake_rejects_too_little_work() {
+    let strict = LocalIdentity::new(&Keypair::from_seed([2; 32]), BOB.address().proof, NETWORK, 64);
+    assert_eq!(shake(&strict, &ALICE), (Err(Fault::TooLittleWork), None));
+    assert_eq!(shake(&ALICE, &strict), (Ok(BOB.address()), Some(Err(Fault::TooLittleWork))));
+}
+
+#[test]
+fn an_encrypted_session_refuses_a_plaintext_frame() {
+    let (_, mut right) = pair(MTU, LinkKind::Stream);
+    assert_eq!(right.handle(&record::plain_frame(b"forged")), Err(Fault::Decryption));
+}
+
+#[test]
+fn a_shared_frame_is_refused_between_the_fragments_of_a_message() {
+    let identity = LocalIdentity::in_the_clear(ALICE.address(), NETWORK, BITS);
+    let (mut left, first) = initiate(&identity, 300, LinkKind::Stream);
+    let mut right = accept(&identity, 300, LinkKind::Stream);
+    let second = reply(&right.handle(&first).unwrap());
+    right.handle(&reply(&left.handle(&second).unwrap())).unwrap();
+
+    let shared = record::plain_frame(b"shared");
+    assert_eq!(right.handle(&shared), Ok(vec![message(b"shared")]));
+    let fragments = left.seal(&[5; 400]).unwrap();
+    assert_eq!(right.handle(&fragments[0]), Ok(vec![]));
+    assert_eq!(right.handle(&shared), Err(Fault::Decryption));
+}
+
+#[test]
+fn a_datagram_link_refuses_fragments() {
+    let (mut left, mut right) = pair(512, LinkKind::Datagram);
+    let Phase::Open(records) = &mut left.phase else { panic!("the handshake is complete") };
+    let fragments = records.seal(&[5; 600]);
+    assert_eq!(right.handle(&fragments[0]), Err(Fault::Malformed));
+}

@@ -13,6 +13,7 @@ use crate::testing::{finalization, notarization};
 use crate::wire::{decode, encode, limits};
 
 mod changes;
+mod closing;
 mod governance;
 mod stages;
 mod tables;

@@ -1,4 +1,5 @@
 use super::*;
+use crate::identity::KeyCache;
 use crate::wire::{decode, encode, limits};
 
 #[test]
@@ -219,4 +220,20 @@ fn a_payment_in_skipped_blocks_is_not_reported_as_unaffordable() {
     net.advance(1000);
     behind.adopt(net.tip.hash, net.tip.slot, net.state().clone());
     assert_eq!(behind.drop_skipped(), [(payment.id(), Rejection::NonceUsed { next: Nonce(3) })]);
+}
+
+#[test]
+fn a_signature_is_not_verified_again_while_its_failed_check_is_held() {
+    let mut net = TestChain::new(1, 2);
+    let signed = net.transfer(0, 1, 1, 1).signed().clone();
+    // The check fails because it runs for another network. A second one would succeed.
+    let network = core::mem::replace(&mut net.chain.terms.network, Hash([4; 32]));
+    let check = net.chain.hold_check(&signed);
+    let verdicts = net.chain.take_checks(1).unwrap().run(&mut KeyCache::default());
+    net.chain.finish_checks(verdicts);
+    net.chain.terms.network = network;
+
+    assert_eq!(net.chain.verify_once(&signed), Err(AuthenticationError::BadSignature));
+    net.chain.release_check(&check);
+    assert!(net.chain.verify_once(&signed).is_ok());
 }

@@ -8,8 +8,8 @@ use super::cluster::key;
 use super::steps::*;
 use crate::block::View;
 use crate::consensus::{
-    Block, CompactProposal, Consensus, Input, Justification, Message, Output, Proposal, Request,
-    Vote,
+    Block, CompactProposal, Consensus, Evidence, Input, Justification, Message, Output, Proposal,
+    Request, Vote,
 };
 use crate::identity::Signature;
 use crate::link::{Fault, LinkId};
@@ -136,4 +136,32 @@ fn withheld_bodies_do_not_block_other_block_requests() {
         assert!(drain(&mut node).contains(&ask(hash)), "{number}");
     }
     assert_eq!(node.view(), View(1));
+}
+
+#[test]
+fn a_leaders_second_block_is_neither_requested_nor_kept() {
+    let first = first_proposal();
+    let mut block = first.block.clone();
+    block.header.commitments.state = Hash([9; 32]);
+    let hash = block.hash();
+    let second = Proposal { vote: notarize(leader(1), 1, hash), block };
+    let evidence = Evidence { first: first.vote, second: second.vote };
+    for input in [
+        Input::Proposed { link: LINK, headline: compact_proposal(&second) },
+        Input::Received { link: LINK, message: Message::Proposal(second) },
+    ] {
+        let mut node = ready(follower(1));
+        receive(&mut node, Message::Proposal(first.clone()));
+        node.handle(Time::ZERO, input);
+        assert_eq!(drain(&mut node), [Output::Accuse(evidence), Output::Relay]);
+        assert_eq!(node.header(&hash), None);
+    }
+}
+
+#[test]
+fn body_of_another_view_is_not_requested() {
+    let mut block = first_proposal().block;
+    block.header.view = View(2);
+    let early = Proposal { vote: notarize(leader(2), 2, block.hash()), block };
+    assert_eq!(hears(&mut ready(follower(2)), LINK, compact_proposal(&early)), [Output::Relay]);
 }

@@ -159,3 +159,15 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn votes_are_not_tallied_again_if_none_was_deferred() {
+    let mut node = observer();
+    // A quorum that is stored without a tally shows whether another one takes place.
+    for index in 0..5 {
+        let verified = notarize(index, 1, BLOCK).verify(&node.validators, &node.context).unwrap();
+        node.rounds.entry(View(1)).or_default().keep(verified);
+    }
+    node.verify_all_deferred(View(1));
+    assert_eq!(drain(&mut node), []);
+}

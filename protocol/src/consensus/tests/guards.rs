@@ -8,25 +8,29 @@ use bytes::Bytes;
 
 use super::cluster::{commitments, context, key, machine};
 use super::steps::{
-    LINK, block, drain, first_proposal, follower, leader, notarization, notarize, ready, receive,
-    vote,
+    LINK, block, drain, first_proposal, follower, leader, notarization, notarize, nullify, ready,
+    receive, vote,
 };
-use crate::block::{Closing, Header, Height, Parent, View};
+use crate::block::{Closing, Header, Height, Parent, ValidatorIndex, View};
 use crate::consensus::amnesia::UNKNOWN;
 use crate::consensus::halt::HaltCause;
 use crate::consensus::{
-    Block, Consensus, Decided, Demand, Ended, Entry, Finalization, Input, JournalState,
-    Justification, Message, Notarization, Output, Proposal, Request, Statement, Status,
+    Aggregate, Block, Certificate, Consensus, Decided, Demand, Ended, Entry, Finalization, Input,
+    JournalState, Justification, Message, Notarization, Nullification, Output, Proposal, Quorum,
+    Request, Statement, Status, Vote,
 };
-use crate::identity::Epoch;
+use crate::identity::{Epoch, Signature};
 use crate::link::Fault;
 use crate::time::Time;
 use crate::wire::{Hash, List};
 
-const BAD_BLOCK: Output = Output::Blame { link: LINK, fault: Fault::BadBlock };
+/// The index of a key that is no validator's.
+pub(super) const OBSERVER: usize = 8;
+pub(super) const BAD_SIGNATURE: Output = Output::Blame { link: LINK, fault: Fault::BadSignature };
+pub(super) const BAD_BLOCK: Output = Output::Blame { link: LINK, fault: Fault::BadBlock };
 const NULLIFY: Statement = Statement::Nullify { view: View(1), highest: View(0) };
 
-fn handle(node: &mut Consensus, input: Input) -> Vec<Output> {
+pub(super) fn handle(node: &mut Consensus, input: Input) -> Vec<Output> {
     node.handle(Time::ZERO, input);
     drain(node)
 }
@@ -240,4 +244,117 @@ fn votes_of_the_finalized_view_are_not_verified_again_in_a_justification() {
     assert!(node.take_notarization(&notarization(&block, 0)));
     let other = Block { header: Header { height: Height(2), ..block.header }, ..block };
     assert!(!node.take_notarization(&notarization(&other, 0)));
+}
+
+/// An observer that has finalized view 1 with the votes of validators 0 to 2.
+fn observer_after_first_block() -> Consensus {
+    let (mut node, block) = (ready(OBSERVER), first_proposal().block);
+    let hash = block.hash();
+    answer_fetch(&mut node, decided(block, 3));
+    handle(&mut node, Input::Validated { block: hash, valid: true });
+    assert_eq!(node.finalized_hash(), hash);
+    node
+}
+
+/// A nullification by all validators but `except`.
+fn nullification(view: u64, highest: u64, except: usize) -> Nullification {
+    let voters = (0..4).filter(|index| *index != except);
+    let votes: Vec<_> = voters.map(|index| nullify(index, view, highest)).collect();
+    Nullification::assemble(View(view), votes.iter(), 3).unwrap()
+}
+
+#[test]
+fn a_late_vote_is_verified_only_if_it_is_news_of_a_failed_leader() {
+    // Validator 0 is known to have voted in view 1, and validator 3 is not.
+    for (voter, has_failed, is_verified) in [(3, false, false), (3, true, true), (0, true, false)] {
+        let mut node = observer_after_first_block();
+        if has_failed {
+            let view = (2..6).find(|view| leader(*view) == voter).unwrap();
+            let certificate = Certificate::Nullification(nullification(view, 1, voter), None);
+            receive(&mut node, Message::Certificate(certificate));
+        }
+        let forged = Vote { signature: Signature([7; 64]), ..nullify(voter, 1, 0) };
+        let outputs = receive(&mut node, Message::Vote(forged));
+        assert_eq!(outputs.contains(&BAD_SIGNATURE), is_verified, "{voter}, {has_failed}");
+    }
+}
+
+#[test]
+fn a_forged_certificate_is_penalised_unless_its_view_is_final() {
+    let forged = decided(first_proposal().block, 1).notarization;
+    let message = Message::Certificate(Certificate::Notarization(forged));
+    let blame = Output::Blame { link: LINK, fault: Fault::BadCertificate };
+    assert_eq!(receive(&mut ready(OBSERVER), message.clone()), [blame]);
+    assert_eq!(receive(&mut observer_after_first_block(), message), []);
+}
+
+#[test]
+fn certificates_of_a_final_view_are_not_stored() {
+    let (mut node, block) = (observer_after_first_block(), first_proposal().block);
+    assert!(node.take_notarization(&notarization(&block, 0)));
+    assert!(node.take_nullification(&nullification(1, 0, 0)));
+    assert!(node.take_finalization(&decided(block, 3).finalization.unwrap()));
+    assert!(node.rounds.is_empty(), "{:?}", node.rounds);
+}
+
+#[test]
+fn an_aggregate_is_not_relayed_if_its_view_is_certified_or_final() {
+    let aggregate = |except| {
+        let quorum = Quorum::Notarization(notarization(&first_proposal().block, except));
+        Message::Gathered(Aggregate { by: ValidatorIndex(0), quorum })
+    };
+    let mut node = ready(OBSERVER);
+    assert_eq!(receive(&mut node, aggregate(0)), [Output::Entered(View(2)), Output::Relay]);
+    assert_eq!(receive(&mut node, aggregate(1)), []);
+    assert_eq!(receive(&mut observer_after_first_block(), aggregate(1)), []);
+}
+
+#[test]
+fn forged_view_responses_are_penalised_and_do_not_end_recovery() {
+    let mut node = machine(4, 0, Time::ZERO);
+    node.resume(Time::ZERO, 0, JournalState::Lost);
+    let nonce = drain(&mut node).into_iter().find_map(|output| match output {
+        Output::Broadcast { message: Message::Inquiry(request), .. } => Some(request.nonce),
+        _ => None,
+    });
+    let mut response = ready(1).send_view_response(ValidatorIndex(0), nonce.unwrap()).unwrap();
+    // Two responses would be enough.
+    for voter in [2, 3] {
+        response.voter = ValidatorIndex(voter);
+        assert_eq!(receive(&mut node, Message::Answer(response)), [BAD_SIGNATURE]);
+    }
+}
+
+#[test]
+fn a_body_is_used_only_if_it_was_requested_for_the_tip() {
+    let built = |parent| {
+        let body = Bytes::from_static(b"body");
+        Input::Built { parent, commitments: commitments(&parent, &body), body }
+    };
+    let (mut node, tip) = (ready(leader(1)), context().network);
+    assert_eq!(handle(&mut node, built(tip)), []);
+    handle(&mut node, Input::Demand(Demand { content: true, brisk: false }));
+    assert_eq!(handle(&mut node, built(Hash([7; 32]))), []);
+    let outputs = handle(&mut node, built(tip));
+    assert!(matches!(outputs[..], [Output::Validate(_)]), "{outputs:?}");
+}
+
+#[test]
+fn a_block_that_was_not_requested_is_not_kept() {
+    let (mut node, block) = (ready(follower(1)), first_proposal().block);
+    assert_eq!(receive(&mut node, Message::Block(block.clone())), []);
+    assert_eq!(node.header(&block.hash()), None);
+}
+
+#[test]
+fn a_restored_validator_keeps_a_fetched_block_only_if_it_has_the_parent() {
+    for (parent, is_kept) in [(context().network, true), (Hash([7; 32]), false)] {
+        let mut node = machine(4, 3, Time::ZERO);
+        node.resume(Time::ZERO, 0, JournalState::Overridden);
+        handle(&mut node, Input::LinkUp { link: LINK, peer: key(9).peer() });
+        let mut block = first_proposal().block;
+        block.header.parent.hash = parent;
+        answer_fetch(&mut node, decided(block.clone(), 3));
+        assert_eq!(node.header(&block.hash()).is_some(), is_kept);
+    }
 }

@@ -9,6 +9,7 @@ mod deferred;
 mod epochs;
 mod gathering;
 mod guards;
+mod jumps;
 mod proof_cases;
 mod rules;
 mod schedules;
