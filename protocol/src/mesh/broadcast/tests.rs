@@ -136,3 +136,17 @@ fn reminders_of_other_authors_go_to_changing_samples() {
     assert!(links.len() < 200 * 17, "{}", links.len());
     assert!((0..200).all(|link| links.contains(&link)));
 }
+
+#[test]
+fn gossip_from_a_link_outside_the_trees_is_neither_delivered_nor_marked_as_seen() {
+    let mut plumtree = full_mesh(2, 0);
+    plumtree.handle(Time::ZERO, Input::LinkDown { link: LinkId(1) });
+    let is_delivered = [LinkId(1), LinkId(0)].map(|link| {
+        let (attempt, hops, tree) = (Attempt::default(), Hops(0), Tree::of(None));
+        let body = Bytes::from_static(b"bet");
+        plumtree.handle(Time::ZERO, Input::Received { link, attempt, hops, tree, body });
+        let outputs: Vec<_> = core::iter::from_fn(|| plumtree.poll()).collect();
+        outputs.iter().any(|output| matches!(output, Output::Deliver { .. }))
+    });
+    assert_eq!(is_delivered, [false, true]);
+}

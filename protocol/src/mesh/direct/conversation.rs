@@ -195,4 +195,14 @@ mod tests {
         one[0] = 1;
         assert!(secret.agree(Side::Caller, A, B, PublicKey(one)).is_none());
     }
+
+    #[test]
+    fn the_last_nonce_is_refused_even_if_its_message_is_authentic() {
+        let (one, mut other) = pair();
+        for (number, is_opened) in [(u64::MAX, false), (u64::MAX - 1, true)] {
+            let payload = Payload { msg: b"text", aad: &one.id.0 };
+            let sealed = one.seals.encrypt(&nonce(number), payload).unwrap();
+            assert_eq!(other.open(number, &sealed).is_some(), is_opened);
+        }
+    }
 }

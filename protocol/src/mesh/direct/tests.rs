@@ -198,3 +198,37 @@ fn inbound_handshakes_do_not_evict_own_conversations() {
     }
     assert_eq!(cluster.nodes[0].submit(cluster.now, peer(200), text("too many")), Err(Full));
 }
+
+/// A call to a peer that no node has a link to.
+fn flooded_call(caller: &Author, number: u64) -> DirectMessage {
+    let context = Context { network: caller.network, epoch: Epoch(0) };
+    let content = Content::Call { key: Secret::new(&mut Rng::new([1; 32])).public };
+    let envelope =
+        Envelope { from: caller.address, to: peer(200), number, spread: Spread::Flood, content };
+    DirectMessage::new(envelope, &caller.keypair, &context)
+}
+
+#[test]
+fn own_messages_and_those_from_an_unknown_link_are_ignored() {
+    let mut cluster = DirectCluster::line(3);
+    let (known, unknown) = (cluster.links[&(1, 0)].0, LinkId(99));
+    let relay = &mut cluster.nodes[1];
+    for (link, caller, is_handled) in [(known, 1, false), (unknown, 0, false), (known, 0, true)] {
+        let direct_message = flooded_call(&author(caller), 0);
+        relay.handle(Time::ZERO, Input::Received { link, direct_message });
+        assert_eq!(relay.poll().is_some(), is_handled, "author {caller} on link {link}");
+    }
+}
+
+#[test]
+fn floods_from_one_link_are_limited_across_authors() {
+    let mut cluster = DirectCluster::line(3);
+    let link = cluster.links[&(1, 0)].0;
+    for caller in (3..8).map(author) {
+        for number in 0..PER_AUTHOR.burst / FLOOD_COSTS {
+            let direct_message = flooded_call(&caller, number);
+            cluster.handle(1, Input::Received { link, direct_message });
+        }
+    }
+    assert_eq!(cluster.carried.len() as u64, FLOODS_PER_LINK.burst);
+}

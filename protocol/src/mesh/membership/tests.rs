@@ -230,3 +230,17 @@ fn a_second_link_does_not_get_a_peer_past_the_limit() {
     assert_eq!(closed_links(&[0, 1, 1], true), [0], "the newcomer replaces one peer");
     assert_eq!(closed_links(&[0, 0, 1], true), [0, 1], "a replaced peer loses all links");
 }
+
+#[test]
+fn a_request_for_contacts_is_ignored_if_their_exchange_is_disabled() {
+    for exchanges_contacts in [true, false] {
+        let config = Config { exchanges_contacts, ..Config::default() };
+        let mut membership = Membership::new(peer(u8::MAX), &config, Rng::new([1; 32]));
+        let link = LinkId(0);
+        membership.handle(Time::ZERO, Input::Met { link, peer: peer(0) });
+        while membership.poll().is_some() {}
+        let message = MembershipMessage::Exchange(List::default());
+        membership.handle(Time::ZERO, Input::Told { link, message });
+        assert_eq!(membership.poll().is_some(), exchanges_contacts);
+    }
+}

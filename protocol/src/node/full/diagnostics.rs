@@ -294,3 +294,26 @@ fn without_deal(key: &Generation) -> Vec<ValidatorIndex> {
 fn without_attestation(key: &Generation) -> Vec<ValidatorIndex> {
     members(key).filter(|it| !key.attested.contains(it)).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::Network;
+
+    #[test]
+    fn only_a_validator_reports_an_objection_and_only_in_its_current_view() {
+        let (validator, player) = (0, 4);
+        let mut net = Network::validators(4).players(1).build();
+        net.start_all([validator, player]);
+        for (index, views_ahead, is_reported) in
+            [(validator, 0, true), (validator, 1, false), (player, 0, false)]
+        {
+            let node = net.node_mut(index);
+            node.enable_diagnostics();
+            let view = View(node.consensus.view().0 + views_ahead);
+            let header = Header { view, ..*node.header() };
+            node.report_rejection(&header, BlockFault::EarlyRoll);
+            assert_eq!(node.poll_diagnostic().is_some(), is_reported, "node {index}, view {view}");
+        }
+    }
+}

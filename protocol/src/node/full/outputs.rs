@@ -188,3 +188,32 @@ impl Node {
         self.continue_removal();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::consensus::Justification;
+    use crate::testing::Network;
+
+    #[test]
+    fn a_halted_node_does_not_execute_a_block() {
+        for is_halted in [false, true] {
+            let mut net = Network::validators(4).build();
+            net.start(0);
+            let node = net.node_mut(0);
+            node.enable_diagnostics();
+            if is_halted {
+                node.actions.halt(Halt::new(HaltCause::UnknownRules, "unknown rules".into()));
+            }
+            let mut header = *node.header();
+            header.view = header.view.next();
+            let justification = Justification::default();
+            let invalid = Block { header, body: Bytes::new(), justification };
+            node.on_consensus(consensus::Output::Validate(invalid.into()));
+            let is_rejected = node.poll_diagnostic().is_some();
+            assert_eq!(is_rejected, !is_halted);
+        }
+    }
+}

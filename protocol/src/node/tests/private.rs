@@ -1,7 +1,9 @@
 //! Private networks: sealing, key rotation and relays.
 
 mod abandoned;
+mod faults;
 mod key_sync;
+mod lagging;
 mod members;
 
 use super::light::LIGHT;

@@ -196,3 +196,26 @@ impl Node {
         self.validator_peers().chain(next.map(|member| member.peer)).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::chain::Operation;
+    use crate::craps::Chips;
+    use crate::testing::{Network, SECOND};
+
+    #[test]
+    fn only_a_link_to_a_validator_brings_the_next_offer_forward() {
+        let mut net = Network::validators(4).players(1).build();
+        net.start(0);
+        net.submit(0, Operation::Transfer { to: net.address(1), amount: Chips(1) }).unwrap();
+        net.run_for(10 * SECOND);
+        let backed_off = net.node(0).offer_deadline().unwrap();
+        let [after_player, after_validator] = [4, 1].map(|index| {
+            net.start(index);
+            net.run_for(SECOND / 10);
+            net.node(0).offer_deadline().unwrap()
+        });
+        assert_eq!(after_player, backed_off);
+        assert!(after_validator < backed_off);
+    }
+}

@@ -257,4 +257,28 @@ mod tests {
         let preferred = circuits.preferred(|peer| peer == PeerId([1; 32]));
         assert_eq!(preferred, [links[0], links[3], links[2]]);
     }
+
+    /// Whether a message of this peer is accepted. Closes the circuit that it replaces.
+    fn accepts(circuits: &mut Circuits, relay: LinkId, id: u8) -> bool {
+        let accepted = circuits.accept(Time::ZERO, relay, PeerId([id; 32]), &Hooks::default());
+        if let Some(Accepted::New { replaced: Some(link), .. }) = accepted {
+            circuits.close(link);
+        }
+        accepted.is_some()
+    }
+
+    #[test]
+    fn messages_beyond_a_peers_work_budget_are_refused() {
+        let mut circuits = Circuits::new(PeerId([0; 32]), Rate { burst: 2, per_second: 1 });
+        let accepted = [1, 1, 1, 2].map(|id| accepts(&mut circuits, LinkId(1), id));
+        assert_eq!(accepted, [true, true, false, true]);
+    }
+
+    #[test]
+    fn each_relay_replaces_circuits_at_a_limited_rate() {
+        let mut circuits = Circuits::new(PeerId([0; 32]), Rate { burst: 2, per_second: 1 });
+        let accepted = (1..u8::MAX).filter(|id| accepts(&mut circuits, LinkId(1), *id)).count();
+        assert_eq!(accepted, MAX_CIRCUITS.real + REPLACEMENT_RATE.burst as usize);
+        assert!(accepts(&mut circuits, LinkId(2), u8::MAX));
+    }
 }

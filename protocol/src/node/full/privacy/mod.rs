@@ -469,3 +469,29 @@ impl From<RotationError> for CommandError {
         Self::NoRotation(reason)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::keyring::StoredKeys;
+    use crate::rng::Rng;
+    use crate::testing::{Network, SECOND};
+
+    #[test]
+    fn only_the_disconnection_of_a_member_reaches_the_other_components() {
+        let (member, relay) = (4, 5);
+        let mut net = Network::validators(4).players(2).build();
+        for index in [0, member] {
+            net.hosts[index].keys = StoredKeys::of(NetworkKey::first(&mut Rng::new([5; 32])));
+            net.start(index);
+        }
+        net.start_relay(relay);
+        net.run_for(SECOND / 10);
+        let [member_down, relay_down] = [member, relay].map(|index| FromPeer::Down {
+            link: net.hosts[0].links[&index],
+            peer: net.peer(index),
+        });
+        assert_eq!(net.node_mut(0).unseal_event(member_down.clone()), Some(member_down));
+        assert_eq!(net.node_mut(0).unseal_event(relay_down), None);
+    }
+}
