@@ -19,6 +19,8 @@ use crate::receipt::model::{Net, keypair};
 use crate::testing::TABLE;
 use crate::wire::Hash;
 
+mod conflicts;
+mod guards;
 mod peers;
 
 const STRANGER: u16 = 77;

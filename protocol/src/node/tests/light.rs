@@ -1,6 +1,8 @@
 //! Light nodes that play and pay through full nodes.
 
+mod guards;
 mod outcomes;
+mod serving;
 
 use proptest::prelude::*;
 

@@ -293,3 +293,53 @@ pub(crate) fn records(block: BlockHash, state: &State) -> Vec<Record> {
     let parts = state.parts(PART_BYTES).into_iter();
     parts.map(|part| Entry::Part { block, part }.to_record()).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::consensus::{Block, Justification};
+    use crate::identity::Context;
+    use crate::testing::{TestChain, finalization, notarization};
+
+    /// Snapshots of which one starts at the next block.
+    fn requested() -> Snapshots {
+        let mut snapshots = Snapshots::new(SnapshotConfig::default());
+        snapshots.request();
+        snapshots.start_requested();
+        snapshots
+    }
+
+    fn next_block(chain: &mut TestChain, has_finalization: bool) -> Decided {
+        let (header, body) = chain.propose(chain.tip, chain.tip.next(1));
+        chain.commit(&header, &body);
+        let context = Context { network: header.network, epoch: header.epoch };
+        let signers = &chain.validators;
+        Decided {
+            block: Block { header, body, justification: Justification::default() },
+            notarization: notarization(&header, &context, signers),
+            finalization: has_finalization.then(|| finalization(&header, &context, signers)),
+        }
+    }
+
+    #[test]
+    fn later_block_does_not_replace_the_finalization_of_a_snapshot() {
+        let (mut chain, mut snapshots) = (TestChain::new(1, 1), requested());
+        let first = next_block(&mut chain, true);
+        snapshots.on_decided(&first);
+        snapshots.on_state(&first.block.hash(), chain.state());
+        snapshots.on_decided(&next_block(&mut chain, false));
+        let (certified, _) = snapshots.take_complete().unwrap();
+        assert_eq!(certified.descendants.len(), 0);
+        assert_eq!(Some(certified.finalization), first.finalization);
+    }
+
+    #[test]
+    fn snapshot_gives_way_once_no_finalization_can_be_near_enough() {
+        let (mut chain, mut snapshots) = (TestChain::new(1, 1), requested());
+        snapshots.request();
+        for distance in 0..=MAX_DESCENDANTS + 1 {
+            snapshots.on_decided(&next_block(&mut chain, false));
+            assert_eq!(snapshots.start_requested(), distance > MAX_DESCENDANTS);
+        }
+    }
+}

@@ -7,7 +7,9 @@ use crate::block::Header;
 use crate::identity::ProofOfWork;
 use crate::light::{Reason, RejectReason, SubmitStatus};
 use crate::node::common::extension::DRY_RUNS;
-use crate::testing::{Network, keypair, peer};
+use crate::receipt::model::Net;
+use crate::testing::{Network, TABLE, keypair, peer};
+use crate::wire::decode;
 
 /// The key of the light node. The four validators have the lower ones.
 const OWN: usize = 9;
@@ -143,4 +145,58 @@ fn dry_run_refuses_only_what_an_honest_peer_refuses() {
             "{responses:?}"
         );
     }
+}
+
+/// Lets the first two validators refuse a transaction.
+fn refuse(rig: &mut Rig, id: &TransactionId, reason: &Reason) -> Vec<Output> {
+    for node in [0, 1] {
+        rig.outbox.on_submit_status(link(node), id, SubmitStatus::Refused(reason.clone()));
+    }
+    rig.advance(Duration::ZERO)
+}
+
+#[test]
+fn no_op_that_finds_no_room_is_sent_again() {
+    let mut rig = Rig::new(&[0, 1]);
+    let payment = sent(&rig.pay(5, 7)).unwrap().id();
+    let no_op = sent(&refuse(&mut rig, &payment, &reason(500))).unwrap().clone();
+    refuse(&mut rig, &no_op.id(), &Reason::of(&RejectReason::MempoolFull));
+    assert_eq!(sent(&rig.advance(2 * STATUS_TIMEOUT)), Some(&no_op));
+}
+
+#[test]
+fn refusal_of_another_accounts_transaction_is_reported_without_waiting_for_a_no_op() {
+    let mut rig = Rig::new(&[0, 1]);
+    let other = Signer::new(keypair(OWN + 1), ProofOfWork(0), rig.outbox.signer.network());
+    let transaction = other.sign(Operation::Sit { table: TABLE }, Nonce(1), Height(0), 100);
+    let id = transaction.id();
+    rig.outbox.submit_signed(rig.now, Height(0), transaction).unwrap();
+    rig.advance(Duration::ZERO);
+    let outputs = refuse(&mut rig, &id, &reason(500));
+    let is_reported =
+        matches!(outputs[..], [Output::Report(LightEvent::Refused { is_confirmed: false, .. })]);
+    assert!(is_reported, "{outputs:?}");
+}
+
+#[test]
+fn proof_of_inclusion_causes_a_header_request_only_if_its_block_is_ahead() {
+    for (height, is_ahead) in [(Height(0), false), (Height(1), true)] {
+        let mut rig = Rig::new(&[0]);
+        let id = sent(&rig.pay(5, 7)).unwrap().id();
+        let proof = decode(&[0, 1, 0], 3).unwrap();
+        rig.outbox.on_submit_status(link(0), &id, SubmitStatus::Final { height, proof });
+        let outputs = rig.advance(Duration::ZERO);
+        let requests = outputs.iter().any(|output| matches!(output, Output::RequestHeaders(_)));
+        assert_eq!(requests, is_ahead);
+    }
+}
+
+#[test]
+fn table_of_an_unsettled_roll_is_queried_again_after_the_next_block() {
+    let net = Net::new(3, "outbox");
+    let mut effects = Effects::default();
+    effects.on_rolled(TABLE, net.round());
+    assert_eq!(effects.on_table(TABLE, Height(5), net.ledger.state().table(TABLE)), []);
+    let needs = [5, 6].map(|height| effects.needs(Height(height)).collect::<Vec<_>>());
+    assert_eq!(needs, [Vec::new(), Vec::from([Query::Entry(StateKey::Table(TABLE))])]);
 }
