@@ -6,6 +6,7 @@
 //! earlier block, so after a start it is checked before it is reported.
 
 mod chain;
+mod expiry;
 mod key;
 mod recall;
 mod store;
@@ -23,18 +24,17 @@ use bitcraps_protocol::time::Time;
 use bitcraps_store::idempotency_log::FILE;
 
 use self::chain::{Fate, absent_until, proves_absence};
+use self::expiry::{Expiry, Mode, Now, Verdict};
 pub use self::key::IdempotencyKey;
 pub(super) use self::key::{KeyedRequest, ScopedKey};
 pub(super) use self::recall::Stored;
-use self::store::{Change, Doubt, Record, State, Store};
+use self::store::{Change, Doubt, Evidence, Record, State, Store};
 use super::submitter::{Accepted, Prepared, is_overload, pending_id, roll_of};
 use super::{CauseCode, Code, Effect, Hub, Outcome, RequestError, ask, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::{Clock, unix_ms};
 use crate::sys::sync::StdArc;
 
-/// The smallest jump of the clock that is kept from ageing the keys.
-const MIN_STEP_MS: u64 = 60_000;
 /// How often one request is signed before it fails as `busy`.
 const MAX_SIGNINGS: u32 = 4;
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -44,9 +44,7 @@ pub(super) struct Deduplicator {
     handle: Handle,
     hub: StdArc<Hub>,
     is_light: bool,
-    /// Whether a key needs block time to expire. Otherwise the clock suffices, so that a script can
-    /// reuse its key during an outage, and whatever the validators' clocks show.
-    is_strict: bool,
+    expiry: Expiry,
     path: PathBuf,
     /// Opened on first use.
     store: Option<Store>,
@@ -54,8 +52,6 @@ pub(super) struct Deduplicator {
     watched: BTreeMap<ScopedKey, TransactionId>,
     /// Unlike `Instant`, it advances during suspend, which would otherwise look like a jump.
     monotonic: Clock,
-    /// The last reading of the monotonic clock, and of the wall clock in Unix milliseconds.
-    clock: (Time, u64),
     /// The height up to which the node has continued the chain on which it stored its outcomes. It
     /// would have halted on another.
     continued: Height,
@@ -92,21 +88,19 @@ struct Attempt {
 impl Deduplicator {
     pub(super) fn new(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
         let (is_light, path) = (handle.status().light, data_dir.join(FILE));
-        let (monotonic, clock) = (Clock::start(), (Time::ZERO, unix_ms()));
+        let mode = if handle.has_strict_idempotency() { Mode::Strict } else { Mode::Lenient };
         let continued = if was_reset(data_dir) { Height(0) } else { handle.status().height };
-        let (watched, compact_at) = (BTreeMap::new(), clock.0);
         Self {
-            is_strict: handle.has_strict_idempotency(),
             handle,
             hub,
             is_light,
             path,
             store: None,
-            watched,
-            monotonic,
-            clock,
+            watched: BTreeMap::new(),
+            monotonic: Clock::start(),
+            expiry: Expiry::new(mode, unix_ms()),
             continued,
-            compact_at,
+            compact_at: Time::ZERO,
         }
     }
 
@@ -166,7 +160,7 @@ impl Deduplicator {
                         self.hub.roll(*id).zip(dice).map(|((at, round), dice)| (at, round, dice));
                     Record {
                         state: State::Final { height, table, roll },
-                        is_confirmed: true,
+                        evidence: Evidence::Included,
                         ..record.clone()
                     }
                 }
@@ -187,16 +181,9 @@ impl Deduplicator {
     /// Keeps a jump of the wall clock from ageing the keys. Block time is no safeguard on a sole
     /// validator, where it follows that clock.
     pub(super) fn watch_clock(&mut self) {
-        let (now, now_ms) = (self.monotonic.now(), unix_ms());
-        let (before, before_ms) = std::mem::replace(&mut self.clock, (now, now_ms));
-        let elapsed_ms = u64::try_from((now - before).as_millis()).unwrap_or(u64::MAX);
-        let step_ms = now_ms.saturating_sub(before_ms).saturating_sub(elapsed_ms);
-        if let Some(store) = &mut self.store {
-            store.close_windows(now);
-        }
-        if step_ms >= MIN_STEP_MS
-            && let Ok(store) = self.store()
-            && let Err(error) = store.skip_time(step_ms, now_ms)
+        if let Some(jump) = self.expiry.advance(self.monotonic.now(), unix_ms())
+            && let Ok(store) = open(&mut self.store, &self.path)
+            && let Err(error) = store.discount(&self.expiry, jump)
         {
             tracing::warn!(%error, "cannot store the ages of idempotency keys; check the disk");
         }
@@ -204,15 +191,16 @@ impl Deduplicator {
 
     /// Drops expired records and merged copies from the file, of which each backup takes a copy.
     pub(super) fn compact_if_due(&mut self) {
-        // Real block time even on a sole validator: a brief start with a wrong clock keeps its keys.
-        let ((now, now_ms), block_ms) = (self.clock, self.handle.status().time.as_millis());
-        if now < self.compact_at {
+        let monotonic = self.monotonic.now();
+        if monotonic < self.compact_at {
             return;
         }
-        self.compact_at = now + COMPACTION_INTERVAL;
+        self.compact_at = monotonic + COMPACTION_INTERVAL;
+        // Real block time even on a sole validator: a brief start with a wrong clock keeps its keys.
+        let now = Now { block_ms: self.handle.status().time.as_millis(), ..self.now() };
         if self.path.exists()
-            && let Ok(store) = self.store()
-            && let Err(error) = store.compact(now_ms, block_ms)
+            && let Ok(store) = open(&mut self.store, &self.path)
+            && let Err(error) = store.compact(&self.expiry, now)
         {
             tracing::warn!(%error, "cannot remove expired idempotency keys; check the disk");
         }
@@ -222,19 +210,25 @@ impl Deduplicator {
     /// request that reuses it.
     pub(super) fn awaits_block_time(&mut self, key: &ScopedKey) -> bool {
         self.watch_clock();
-        let (now_ms, block_ms) = (self.clock.1, self.block_ms());
-        let Ok(store) = self.store() else { return false };
-        store.expire(now_ms, block_ms);
-        store.awaits_block_time(key, now_ms, block_ms)
-            && self.is_strict
-            && !self.watched.contains_key(key)
+        let now = self.now();
+        let Ok(store) = open(&mut self.store, &self.path) else { return false };
+        if self.expiry.begin_sweep(now) {
+            store.sweep(&self.expiry, now);
+        }
+        self.verdict(key, now) == Some(Verdict::AwaitsBlock) && !self.watched.contains_key(key)
     }
 
-    /// Returns block time. That of a sole validator follows its clock, so no block is needed.
-    fn block_ms(&self) -> u64 {
-        let status = self.handle.status();
+    /// Judges the age of `key`, if the open store has it.
+    fn verdict(&self, key: &ScopedKey, now: Now) -> Option<Verdict> {
+        Some(self.expiry.verdict(self.store.as_ref()?.get(key)?.stamp(), now))
+    }
+
+    /// Returns the last reading of the clock, and block time. That of a sole validator follows its
+    /// clock, so no block is needed.
+    fn now(&self) -> Now {
+        let (status, clock_ms) = (self.handle.status(), self.expiry.clock_ms());
         let is_sole = status.validators == 1 && status.validator.is_some();
-        status.time.as_millis().max(if is_sole { self.clock.1 } else { 0 })
+        Now { clock_ms, block_ms: status.time.as_millis().max(if is_sole { clock_ms } else { 0 }) }
     }
 
     async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
@@ -247,11 +241,12 @@ impl Deduplicator {
             // Without the id, whose outcome a client would take for that of this request.
             return Err(error.with_effect(Effect::Unknown, None));
         }
-        let (is_strict, now_ms) = (self.is_strict, self.clock.1);
         let store = self.store().map_err(|error| error.uncertain(None))?;
         let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
-        if !is_strict && store.is_old(&request.key, now_ms) {
-            return Ok(Lookup::Free);
+        match self.expiry.verdict(record.stamp(), self.now()) {
+            Verdict::Expired | Verdict::ExpiredByClockAlone => return Ok(Lookup::Free),
+            // Its transaction is pending, or the request would have failed above.
+            Verdict::Live | Verdict::AwaitsBlock => {}
         }
         let id = record.id;
         if record.fingerprint != request.fingerprint {
@@ -292,10 +287,12 @@ impl Deduplicator {
         let id = record.id;
         let mut may_be_final = false;
         if let State::Final { height, table, .. } = record.state {
-            let fate = match (record.is_confirmed, self.is_light) {
-                (true, _) => Fate::Included(height, table),
-                (false, true) => Fate::Unknown,
-                (false, false) => chain::confirm(&self.handle, id, height).await?,
+            let fate = if record.evidence == Evidence::Included {
+                Fate::Included(height, table)
+            } else if self.is_light {
+                Fate::Unknown
+            } else {
+                chain::confirm(&self.handle, id, height).await?
             };
             may_be_final = !matches!(fate, Fate::Absent);
             // Releases up to 0.6.0 discard the transaction, which leaves nothing more to check.
@@ -384,24 +381,22 @@ impl Deduplicator {
                 break (signed, after);
             }
         };
-        let (now_ms, block_ms) = (unix_ms(), self.block_ms());
-        if !self.is_strict && self.store()?.awaits_block_time(&request.key, now_ms, block_ms) {
+        let now = Now { clock_ms: unix_ms(), ..self.now() };
+        if self.verdict(&request.key, now) == Some(Verdict::ExpiredByClockAlone) {
             tracing::warn!(
                 "an idempotency key has expired by this computer's clock alone. If that clock is \
                  wrong, a retry pays twice. If your programs never reuse a key, set \
                  strict_idempotency = \"on\""
             );
         }
-        let now = self.monotonic.now();
-        self.store()?.open_window(signed.id(), now, block_ms);
         let record = Record {
             fingerprint: request.fingerprint,
-            created_ms: if self.is_strict { now_ms.max(block_ms) } else { now_ms },
+            created_ms: self.expiry.sign(signed.id(), self.monotonic.now(), now),
             id: signed.id(),
             invitation: prepared.invitation.clone().map(Box::new),
             state: State::Signed { transaction: Box::new(signed.clone()), after, doubt: None },
             sent: None,
-            is_confirmed: false,
+            evidence: Evidence::None,
         };
         let key = &request.key;
         self.commit(vec![(key.clone(), Some(record.clone()))])?;
@@ -440,7 +435,7 @@ impl Deduplicator {
             };
         }
         let state = State::Signed { transaction: Box::new(signed.clone()), after, doubt: None };
-        let record = Record { state, sent: None, ..record };
+        let record = Record { state, sent: None, evidence: Evidence::None, ..record };
         self.commit(vec![(key.clone(), Some(record.clone()))])
             .map_err(|error| error.uncertain(Some(id)))?;
         let Err(mut error) = self.send(key, signed, None).await else {
@@ -498,25 +493,12 @@ impl Deduplicator {
     }
 
     fn commit(&mut self, changes: Vec<Change>) -> Result<(), RequestError> {
-        self.store()?.commit(changes).map_err(|error| self.unusable(&error))
+        self.store()?.commit(changes).map_err(|error| unusable(&self.path, &error))
     }
 
     fn store(&mut self) -> Result<&mut Store, RequestError> {
-        let store = match self.store.take() {
-            Some(store) => store,
-            None => Store::open(&self.path)
-                .map_err(|error| self.unusable(&error))?
-                .with_strictness(self.is_strict),
-        };
-        Ok(self.store.insert(store))
-    }
-
-    fn unusable(&self, error: &io::Error) -> RequestError {
-        RequestError::new(
-            Code::Refused,
-            CauseCode::STORAGE_ERROR,
-            format!("cannot use {}: {error}", self.path.display()),
-        )
+        let path = &self.path;
+        open(&mut self.store, path).map_err(|error| unusable(path, &error))
     }
 }
 
@@ -524,6 +506,17 @@ impl From<Record> for Accepted {
     fn from(record: Record) -> Self {
         Self { id: record.id, invitation: record.invitation.map(|it| *it) }
     }
+}
+
+/// Returns the store in `slot`, which is opened on first use.
+fn open<'a>(slot: &'a mut Option<Store>, path: &Path) -> io::Result<&'a mut Store> {
+    let store = slot.take().map_or_else(|| Store::open(path), Ok)?;
+    Ok(slot.insert(store))
+}
+
+fn unusable(path: &Path, error: &io::Error) -> RequestError {
+    let message = format!("cannot use {}: {error}", path.display());
+    RequestError::new(Code::Refused, CauseCode::STORAGE_ERROR, message)
 }
 
 /// Tells the hub of a stored success.
@@ -544,7 +537,7 @@ fn restore_dice(hub: &Hub, record: &Record) {
 fn refused(mut record: Record) -> Record {
     if let State::Signed { doubt, .. } = &mut record.state {
         *doubt = Some(Doubt::Refused);
-        record.is_confirmed = true;
+        record.evidence = Evidence::RuledOut;
     }
     record
 }

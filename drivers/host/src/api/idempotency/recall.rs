@@ -7,8 +7,8 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Nonce, Rejection, TransactionId};
 
 use super::chain::{self, Fate, absent_until, proves_absence};
-use super::store::{Record, State};
-use super::{Deduplicator, ScopedKey, restore_dice, restore_final};
+use super::store::{Evidence, Record, State};
+use super::{Deduplicator, ScopedKey, restore_dice, restore_final, unusable};
 use crate::api::submitter::{pending_id, roll_of};
 use crate::api::{Hub, RequestError, ask, inclusion};
 use crate::runtime::Handle;
@@ -46,9 +46,9 @@ impl Deduplicator {
             invitation: None,
             state: State::Signed { transaction: Box::new(signed), after, doubt: None },
             sent: None,
-            is_confirmed: false,
+            evidence: Evidence::None,
         };
-        self.store()?.add_keyless(record).map_err(|error| self.unusable(&error))?;
+        self.store()?.add_keyless(record).map_err(|error| unusable(&self.path, &error))?;
         self.watched.insert(ScopedKey::keyless(id), id);
         Ok(())
     }
@@ -59,8 +59,11 @@ impl Deduplicator {
     ) -> Result<Option<Stored>, RequestError> {
         let store = self.store()?;
         let mut record = store.find(id).map(|(_, record)| record.clone());
-        if let Some(record) = record.as_mut().filter(|it| it.was_refused()) {
-            record.is_confirmed = store.stays_ruled_out(record);
+        if let Some(record) = &mut record
+            && record.is_ruled_out()
+            && !store.stays_ruled_out(record)
+        {
+            record.evidence = Evidence::None;
         }
         Ok(record.map(|record| Stored { record, continued: self.continued }))
     }
@@ -88,7 +91,7 @@ impl Stored {
         match record.state {
             State::Cancelled => hub.rule_out(id, Rejection::Withdrawn),
             State::Final { height, .. }
-                if is_light && (record.is_confirmed || height <= continued) =>
+                if is_light && (record.evidence == Evidence::Included || height <= continued) =>
             {
                 restore_final(hub, &record);
             }

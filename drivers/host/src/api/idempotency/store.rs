@@ -5,29 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{SignedTransaction, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
-use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use bitcraps_store::files;
 use bitcraps_store::idempotency_log::HEADER;
 use serde::{Deserialize, Serialize};
 
 use super::ScopedKey;
+use super::expiry::{Expiry, Jump, Now, Stamp};
 use crate::api::{InvitationView, hex, unhex};
 
-/// How long a key is kept after its transaction was signed.
-const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
-/// The running time after a signing in which the key survives any jump of the clock. It is short,
-/// because a week in a paused virtual machine looks like a jump, and a script may reuse its key then.
-const RETRY_WINDOW: Duration = Duration::from_secs(10 * 60);
-/// How often expired keys are removed while the store is in use.
-const SWEEP_INTERVAL_MS: u64 = 60_000;
-/// The age beyond which block time is outdated. On an idle network, it reaches about 20 s.
-const MAX_BLOCK_AGE_MS: u64 = 60_000;
 /// The most keys of the owner, and of each plugin. None is evicted early: new ones are refused.
 const OWNER_KEYS: usize = 100_000;
 const PLUGIN_KEYS: usize = 20_000;
@@ -42,23 +32,16 @@ pub(super) struct Store {
     /// `None` if the file is missing or may end in a partial line, so that it must be rewritten.
     log: Option<File>,
     lines: usize,
-    /// The clock and block time at the last sweep. After a break, block time catches up later.
-    swept_ms: (u64, u64),
     /// Whether the file has expired keys, or the copies of a restore.
     has_excess: bool,
     /// The refusals of earlier runs, which have not changed since.
     old_refusals: BTreeSet<TransactionId>,
-    /// The transactions of the [`RETRY_WINDOW`], with the monotonic time and block time of signing.
-    recent: BTreeMap<TransactionId, (Time, u64)>,
-    /// The setting `strict_idempotency`.
-    is_strict: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) fingerprint: Hash,
-    /// The clock at the signing, as corrected by [`Store::skip_time`]. With `strict_idempotency`, at
-    /// least block time.
+    /// The date from [`Expiry::sign`], as corrected by [`Expiry::date_after`].
     pub(super) created_ms: u64,
     pub(super) id: TransactionId,
     pub(super) invitation: Option<Box<InvitationView>>,
@@ -66,10 +49,20 @@ pub(super) struct Record {
     /// The transaction and `after` of a final record. The log has them in the preceding change.
     #[serde(skip)]
     pub(super) sent: Option<(Box<SignedTransaction>, Height)>,
-    /// Whether this run of the node has seen the transaction in a final block, or any run has seen
-    /// it ruled out. The log marks the latter by repeating the change, which 0.6.0 can read.
     #[serde(skip)]
-    pub(super) is_confirmed: bool,
+    pub(super) evidence: Evidence,
+}
+
+/// What confirms the [`State`] of a record.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Evidence {
+    #[default]
+    None,
+    /// This run of the node has seen the transaction in a final block. It is not stored.
+    Included,
+    /// Some run has seen it ruled out. The log marks that by repeating the change, which 0.6.0 can
+    /// read.
+    RuledOut,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +94,10 @@ pub(super) enum Doubt {
 pub(super) type Change = (ScopedKey, Option<Record>);
 
 impl Record {
+    pub(super) const fn stamp(&self) -> Stamp {
+        Stamp { id: self.id, created_ms: self.created_ms }
+    }
+
     /// Returns the transaction, and a block that was final before it was sent.
     pub(super) fn transaction(&self) -> Option<(SignedTransaction, Height)> {
         match &self.state {
@@ -117,7 +114,7 @@ impl Record {
 
     /// Whether its refusal is confirmed. Releases up to 0.6.0 stored any refusal.
     pub(super) const fn is_ruled_out(&self) -> bool {
-        self.is_confirmed && self.was_refused()
+        matches!(self.evidence, Evidence::RuledOut) && self.was_refused()
     }
 
     /// Returns the changes that recreate this record.
@@ -150,11 +147,8 @@ impl Store {
             scopes: BTreeMap::new(),
             log: None,
             lines: 0,
-            swept_ms: (0, 0),
             has_excess: false,
             old_refusals: BTreeSet::new(),
-            recent: BTreeMap::new(),
-            is_strict: false,
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -198,10 +192,6 @@ impl Store {
         Ok(store)
     }
 
-    pub(super) fn with_strictness(self, is_strict: bool) -> Self {
-        Self { is_strict, ..self }
-    }
-
     /// Whether a transaction was ruled out, and has not been sent since. The file cannot show that:
     /// it may be a copy from before a retry that paid.
     pub(super) fn stays_ruled_out(&self, record: &Record) -> bool {
@@ -240,60 +230,15 @@ impl Store {
         self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
     }
 
-    /// Opens the retry window of a transaction that is signed at the monotonic time `now`.
-    pub(super) fn open_window(&mut self, id: TransactionId, now: Time, block_ms: u64) {
-        self.recent.insert(id, (now, block_ms));
+    /// Removes the expired keys from memory.
+    pub(super) fn sweep(&mut self, expiry: &Expiry, now: Now) {
+        self.sweep_scopes(expiry, now, |_| true);
     }
 
-    pub(super) fn close_windows(&mut self, now: Time) {
-        self.recent.retain(|_, (signed, _)| now - *signed < RETRY_WINDOW);
-    }
-
-    /// Returns whether `key` has expired by a clock that shows `now_ms`.
-    pub(super) fn is_old(&self, key: &ScopedKey, now_ms: u64) -> bool {
-        self.get(key).is_some_and(|it| {
-            now_ms.saturating_sub(it.created_ms) > RETENTION_MS && !self.recent.contains_key(&it.id)
-        })
-    }
-
-    /// Removes the keys that are old by both the clock and block time.
-    pub(super) fn expire(&mut self, now_ms: u64, block_ms: u64) {
-        let elapsed_ms = now_ms.abs_diff(self.swept_ms.0).max(block_ms.abs_diff(self.swept_ms.1));
-        if elapsed_ms < SWEEP_INTERVAL_MS {
-            return;
-        }
-        self.swept_ms = (now_ms, block_ms);
-        self.sweep(now_ms, block_ms, |_| true);
-    }
-
-    /// Removes the old records of the scopes that `includes` selects.
-    fn sweep(&mut self, now_ms: u64, block_ms: u64, includes: impl Fn(Option<&str>) -> bool) {
-        for (_, records) in self.scopes.iter_mut().filter(|(scope, _)| includes(scope.as_deref())) {
-            records.retain(|_, record| {
-                // A strict key may be dated by block time, of which a clock far behind says nothing.
-                let by_clock_ms = if self.is_strict {
-                    now_ms.abs_diff(record.created_ms)
-                } else {
-                    now_ms.saturating_sub(record.created_ms)
-                };
-                let age_ms = block_ms.saturating_sub(record.created_ms).min(by_clock_ms);
-                let is_kept = age_ms <= RETENTION_MS || self.recent.contains_key(&record.id);
-                self.has_excess |= !is_kept;
-                is_kept
-            });
-        }
-    }
-
-    /// Returns whether `key` is old by the clock, and block time is too far behind to confirm that.
-    pub(super) fn awaits_block_time(&self, key: &ScopedKey, now_ms: u64, block_ms: u64) -> bool {
-        now_ms.saturating_sub(block_ms) > MAX_BLOCK_AGE_MS && self.is_old(key, now_ms)
-    }
-
-    /// Rewrites the log if that makes it shorter. Unless it is strict, it leaves the expiry of keys
-    /// to requests, so that a clock that is wrong between two of them loses none.
-    pub(super) fn compact(&mut self, now_ms: u64, block_ms: u64) -> io::Result<()> {
-        let is_strict = self.is_strict;
-        self.sweep(now_ms, block_ms, |scope| is_strict || ScopedKey::is_keyless_scope(scope));
+    /// Removes what may expire between requests, and rewrites the log if that makes it shorter.
+    pub(super) fn compact(&mut self, expiry: &Expiry, now: Now) -> io::Result<()> {
+        let has_keys = expiry.sweeps_while_idle();
+        self.sweep_scopes(expiry, now, |scope| has_keys || ScopedKey::is_keyless_scope(scope));
         if self.has_excess {
             self.log = None;
             self.log = Some(self.rewrite()?);
@@ -301,16 +246,21 @@ impl Store {
         Ok(())
     }
 
-    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of the keys. Unless it is
-    /// strict, it does so only for recent keys, and as far as block time shows that the clock was slow.
-    pub(super) fn skip_time(&mut self, step_ms: u64, now_ms: u64) -> io::Result<()> {
+    fn sweep_scopes(&mut self, expiry: &Expiry, now: Now, includes: impl Fn(Option<&str>) -> bool) {
+        for (_, records) in self.scopes.iter_mut().filter(|(scope, _)| includes(scope.as_deref())) {
+            let before = records.len();
+            records.retain(|_, record| !expiry.is_removable(record.stamp(), now));
+            self.has_excess |= records.len() < before;
+        }
+    }
+
+    /// Stores the dates that the keys have after a jump of the clock.
+    pub(super) fn discount(&mut self, expiry: &Expiry, jump: Jump) -> io::Result<()> {
         if self.scopes.is_empty() {
             return Ok(());
         }
         for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
-            let block_ms = self.recent.get(&record.id).map_or(0, |(_, block_ms)| *block_ms);
-            let limit_ms = if self.is_strict { now_ms } else { now_ms.min(block_ms) };
-            record.created_ms += step_ms.min(limit_ms.saturating_sub(record.created_ms));
+            record.created_ms = expiry.date_after(record.stamp(), jump);
         }
         self.log = None;
         self.log = Some(self.rewrite()?);
@@ -383,8 +333,11 @@ fn decode_line(line: &[u8]) -> Option<Vec<Change>> {
     let mut changes: Vec<Change> = decode(&bytes, bytes.len()).ok()?;
     changes.dedup_by(|next, first| {
         let is_repeated = next == first;
-        if let Some(record) = first.1.as_mut().filter(|_| is_repeated) {
-            record.is_confirmed = record.was_refused();
+        if is_repeated
+            && let Some(record) = &mut first.1
+            && record.was_refused()
+        {
+            record.evidence = Evidence::RuledOut;
         }
         is_repeated
     });
@@ -400,11 +353,14 @@ mod tests {
     use bitcraps_protocol::chain::{Nonce, Operation, Transaction};
     use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 
+    use super::super::expiry::{Mode, RETENTION_MS};
     use super::*;
     use crate::api::vectors::vector;
     use crate::api::{IdempotencyKey, OperationRequest};
 
     const GOLDEN: &str = include_str!("golden-1.txt");
+
+    const LATE: Now = Now { clock_ms: 2 * RETENTION_MS, block_ms: 2 * RETENTION_MS };
 
     fn change(plugin: Option<&str>, number: usize, state: State) -> Change {
         let key: IdempotencyKey = number.to_string().parse().unwrap();
@@ -420,7 +376,7 @@ mod tests {
                 invitation,
                 state,
                 sent: None,
-                is_confirmed: false,
+                evidence: Evidence::None,
             }),
         )
     }
@@ -476,113 +432,42 @@ mod tests {
         let of_plugin = |number| change(Some("molly"), number, State::Cancelled);
         store.commit((0..PLUGIN_KEYS).map(of_plugin).collect()).unwrap();
         let extra = of_plugin(PLUGIN_KEYS);
-        store.expire(RETENTION_MS, RETENTION_MS);
+        let expiry = Expiry::new(Mode::Lenient, 0);
+        store.sweep(&expiry, Now { clock_ms: RETENTION_MS, block_ms: RETENTION_MS });
         assert!(!store.has_room_for(&extra.0));
         assert!(store.has_room_for(&change(None, 0, State::Cancelled).0));
-        store.expire(RETENTION_MS + SWEEP_INTERVAL_MS, RETENTION_MS + SWEEP_INTERVAL_MS);
+        store.sweep(&expiry, LATE);
         assert!(store.has_room_for(&extra.0));
         store.commit(vec![extra]).unwrap();
         assert_eq!(Store::open(&path).unwrap().iter().count(), 1);
     }
 
     #[test]
-    fn strict_key_ages_only_by_both_clocks_and_not_by_a_jump() {
+    fn corrected_date_survives_a_restart() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, (key, record)) =
+            (directory.path().join("keys"), change(None, 0, State::Cancelled));
+        let mut store = Store::open(&path).unwrap();
+        store.commit(vec![(key.clone(), record)]).unwrap();
+        store
+            .discount(&Expiry::new(Mode::Strict, 0), Jump { step_ms: 100, clock_ms: 200 })
+            .unwrap();
+        assert_eq!(Store::open(&path).unwrap().get(&key).unwrap().created_ms, 107);
+    }
+
+    #[test]
+    fn compaction_with_a_fast_clock_drops_only_transactions_without_a_key_unless_strict() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("keys");
-        let mut store = Store::open(&path).unwrap().with_strictness(true);
-        store.commit(vec![change(None, 0, State::Cancelled)]).unwrap();
-        let survives = |now_ms, block_ms| {
-            let mut restarted = Store::open(&path).unwrap().with_strictness(true);
-            restarted.expire(now_ms, block_ms);
-            restarted.iter().count() == 1
-        };
-        let (soon, late) = (SWEEP_INTERVAL_MS, 2 * RETENTION_MS);
-        assert!(survives(late, soon) && survives(soon, late) && !survives(late, late));
-        store.skip_time(late - soon, late).unwrap();
-        assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
-        store.compact(2 * late, 2 * late).unwrap();
-        assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
-    }
-
-    #[test]
-    fn jump_ages_the_keys_of_earlier_runs_unless_strict() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
-        Store::open(&path).unwrap().commit(vec![change(None, 0, State::Cancelled)]).unwrap();
-        for is_strict in [false, true] {
-            let mut store = Store::open(&path).unwrap().with_strictness(is_strict);
-            store.skip_time(late, late).unwrap();
-            assert_eq!(store.is_old(&store.iter().next().unwrap().0, late), !is_strict);
-        }
-    }
-
-    /// Returns a store with a key that was just signed at `clock_ms` and `block_ms`.
-    fn with_recent_key(path: &Path, clock_ms: u64, block_ms: u64) -> (Store, ScopedKey) {
-        let (key, record) = change(None, 0, State::Cancelled);
-        let record = Record { created_ms: clock_ms, ..record.unwrap() };
-        let mut store = Store::open(path).unwrap();
-        store.open_window(record.id, Time::ZERO, block_ms);
-        store.commit(vec![(key.clone(), Some(record))]).unwrap();
-        (store, key)
-    }
-
-    #[test]
-    fn jump_spares_a_key_only_in_its_retry_window() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, week) = (directory.path().join("keys"), 7 * RETENTION_MS);
-        let (mut store, key) = with_recent_key(&path, 0, 0);
-        store.skip_time(week, week).unwrap();
-        store.close_windows(Time::ZERO + Duration::from_secs(599));
-        store.expire(week, week);
-        assert!(store.get(&key).is_some() && !store.is_old(&key, week));
-        store.close_windows(Time::ZERO + Duration::from_secs(600));
-        assert!(store.is_old(&key, week));
-        assert!(Store::open(&path).unwrap().is_old(&key, week), "a wrong jump must leave no trace");
-    }
-
-    #[test]
-    fn correction_of_a_clock_behind_block_time_survives_a_restart() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
-        let (mut store, key) = with_recent_key(&path, 0, late);
-        store.skip_time(3 * late, 3 * late).unwrap();
-        let restarted = Store::open(&path).unwrap();
-        let is_old = |age_ms| restarted.is_old(&key, late + age_ms);
-        assert_eq!([RETENTION_MS, RETENTION_MS + 1].map(is_old), [false, true]);
-    }
-
-    #[test]
-    fn compaction_with_a_fast_clock_drops_only_transactions_without_a_key() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
         let (key, record) = change(None, 0, State::Cancelled);
         let mut store = Store::open(&path).unwrap();
         store.commit(vec![(key.clone(), record.clone())]).unwrap();
         store.add_keyless(record.unwrap()).unwrap();
-        store.compact(late, late).unwrap();
+        store.compact(&Expiry::new(Mode::Lenient, 0), LATE).unwrap();
         let restarted = Store::open(&path).unwrap();
         assert!(restarted.get(&key).is_some() && restarted.iter().count() == 1);
-    }
-
-    #[test]
-    fn clock_that_goes_back_expires_no_key() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, late) = (directory.path().join("keys"), 2 * RETENTION_MS);
-        let (_, key) = with_recent_key(&path, late, 2 * late);
-        let mut restarted = Store::open(&path).unwrap();
-        restarted.expire(0, 2 * late);
-        assert!(restarted.get(&key).is_some() && !restarted.is_old(&key, 0));
-    }
-
-    #[test]
-    fn key_expires_as_soon_as_block_time_has_caught_up() {
-        let directory = tempfile::tempdir().unwrap();
-        let mut store = Store::open(&directory.path().join("keys")).unwrap();
-        store.commit(vec![change(None, 0, State::Cancelled)]).unwrap();
-        let late = 2 * RETENTION_MS;
-        store.expire(late, 0);
-        store.expire(late + 1, late);
-        assert_eq!(store.iter().count(), 0);
+        store.compact(&Expiry::new(Mode::Strict, 0), LATE).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
     }
 
     #[test]
@@ -590,7 +475,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("keys");
         let [(key, signed), (_, done), _] = golden_changes();
-        let done = Record { is_confirmed: true, ..done.unwrap() };
+        let done = Record { evidence: Evidence::Included, ..done.unwrap() };
         let mut store = Store::open(&path).unwrap();
         store
             .commit(vec![(key.clone(), signed.clone()), (key.clone(), Some(done.clone()))])
@@ -599,15 +484,15 @@ mod tests {
         Store::open(&path).unwrap().rewrite().unwrap();
         let read = Store::open(&path).unwrap().get(&key).unwrap().clone();
         assert_eq!(read.transaction(), signed.unwrap().transaction());
-        assert_eq!((read.state, read.is_confirmed), (done.state, false));
+        assert_eq!((read.state, read.evidence), (done.state, Evidence::None));
     }
 
     #[test]
     fn refusal_is_read_as_confirmed_only_if_it_was() {
         let [(key, signed), ..] = golden_changes();
         let refused = super::super::refused(signed.unwrap());
-        for is_confirmed in [false, true] {
-            let changes = Record { is_confirmed, ..refused.clone() }.changes(&key);
+        for evidence in [Evidence::None, Evidence::RuledOut] {
+            let changes = Record { evidence, ..refused.clone() }.changes(&key);
             assert_eq!(decode_line(encode_line(&changes).as_bytes()), Some(changes));
         }
     }
