@@ -23,6 +23,9 @@ mod change;
 mod chat;
 mod compat;
 mod diagnosis;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod duration;
 pub mod endpoint;
 mod error;
 mod event;

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+use bitcraps_api::duration;
 use bitcraps_api::endpoint::is_endpoint;
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, TICKET_GATEWAYS};
 use bitcraps_protocol::chain::rules;
@@ -63,14 +64,9 @@ pub(super) fn duration_or_off(text: &str) -> Result<Option<Duration>, &'static s
     }
 }
 
-/// Parses a duration in seconds or with a unit: `90`, `30m`, `12h`, `7d`.
+/// Parses a positive number of whole seconds, without a unit or with units: `90`, `1h30m`, `7d`.
 pub fn seconds(text: &str) -> Option<Duration> {
-    let units = [("s", 1), ("m", 60), ("h", 60 * 60), ("d", 24 * 60 * 60)];
-    let unit = units
-        .iter()
-        .find_map(|(unit, unit_seconds)| Some((text.strip_suffix(unit)?, *unit_seconds)));
-    let (number, unit_seconds) = unit.unwrap_or((text, 1));
-    let seconds = number.trim().parse::<u64>().ok()?.checked_mul(unit_seconds)?;
+    let seconds = duration::seconds(text)?;
     (seconds > 0).then(|| Duration::from_secs(seconds))
 }
 

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
+use bitcraps_api::duration;
 
 use crate::config::MILLION;
 use crate::latency::Latency;
@@ -29,8 +30,8 @@ impl Amount {
 
 /// Parses a time such as `500ms`, `1.5s`, `10m`, `2h` or `1h30m`.
 pub fn duration(text: &str) -> anyhow::Result<Duration> {
-    let micros = micros(&compact(text));
-    micros.map(Duration::from_micros).with_context(|| {
+    let time = duration::parse(text).filter(|time| u64::try_from(time.as_micros()).is_ok());
+    time.with_context(|| {
         format!("{:?} is not a time: write it as 500ms, 1.5s, 10m or 2h", text.trim())
     })
 }
@@ -89,37 +90,8 @@ fn compact(text: &str) -> String {
     text.split_whitespace().collect::<String>().to_lowercase()
 }
 
-fn micros(mut text: &str) -> Option<u64> {
-    if text == "0" {
-        return Some(0);
-    }
-    let mut total = 0_u64;
-    loop {
-        let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
-        let (unit, rest) = rest.split_at(rest.find(char::is_numeric).unwrap_or(rest.len()));
-        let scale = match unit {
-            "us" | "µs" | "μs" => 1,
-            "ms" => 1_000,
-            "s" | "sec" | "second" | "seconds" => 1_000_000,
-            "m" | "min" | "minute" | "minutes" => 60_000_000,
-            "h" | "hour" | "hours" => 3_600_000_000,
-            _ => return None,
-        };
-        total = total.checked_add(scaled(number, scale)?)?;
-        if rest.is_empty() {
-            return Some(total);
-        }
-        text = rest;
-    }
-}
-
-/// Multiplies a decimal number by `scale`. Returns `None` unless the product is a whole number.
 fn scaled(number: &str, scale: u64) -> Option<u64> {
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
-    let divisor = 10_u128.checked_pow(fraction.len() as u32)?;
-    let product = digits.checked_mul(scale.into())?;
-    product.is_multiple_of(divisor).then(|| u64::try_from(product / divisor).ok())?
+    duration::scaled(number, scale)?.try_into().ok()
 }
 
 #[cfg(test)]
@@ -129,10 +101,10 @@ mod tests {
     #[test]
     fn times_have_units() {
         let ms = |text| duration(text).ok().map(|time| time.as_millis());
-        let good = ["250ms", "1.5 S", "2m", "2h", "1h30m", "3 seconds", "0"];
-        let expected = [250, 1_500, 120_000, 7_200_000, 5_400_000, 3_000, 0];
+        let good = ["250ms", "1.5 S", "2m", "2h", "1h30m", "3 seconds", "0", "2d"];
+        let expected = [250, 1_500, 120_000, 7_200_000, 5_400_000, 3_000, 0, 172_800_000];
         assert_eq!(good.map(ms), expected.map(Some));
-        let bad = ["2", "", "s", "-1s", "1.2.3s", "2d", "1h30", "0.1us", "99999999999999999h"];
+        let bad = ["2", "", "s", "-1s", "1.2.3s", "2w", "1h30", "0.1us", "9999999999h"];
         assert_eq!(bad.map(ms), [None; 9]);
         assert_eq!(milliseconds("60").unwrap(), Duration::from_millis(60));
     }

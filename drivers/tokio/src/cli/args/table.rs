@@ -3,6 +3,7 @@
 use std::num::NonZero;
 use std::path::PathBuf;
 
+use bitcraps_host::duration;
 use clap::{Args, Subcommand};
 
 use super::help::{DRAW_HELP, FUND_HELP, HAND_EXAMPLES, OPEN_HELP, SIMULATE_HELP, STATS_HELP};
@@ -166,7 +167,7 @@ pub(crate) struct HouseOptions {
     #[arg(long, value_name = "MULTIPLES")]
     pub(crate) odds: Option<String>,
     /// Betting time before each roll; ends early when all players are ready [default: 20]
-    #[arg(long, value_name = "SECONDS")]
+    #[arg(long, value_name = "SECONDS", value_parser = betting_time)]
     pub(crate) betting_time: Option<u32>,
     /// House rules: standard, crapless, or a file; other options override them [default: standard]
     #[arg(long, value_name = "PRESET|FILE")]
@@ -233,4 +234,9 @@ pub(crate) enum Table {
         #[command(flatten)]
         change: Change,
     },
+}
+
+fn betting_time(text: &str) -> Result<u32, &'static str> {
+    let seconds = duration::seconds(text).and_then(|seconds| seconds.try_into().ok());
+    seconds.ok_or("expected whole seconds, such as 30 or 1m30s")
 }
