@@ -20,6 +20,16 @@ const GROUPS: [(&str, &str); 7] = [
     ("Shell", "completions man"),
 ];
 
+/// The groups of `game`.
+const GAME_GROUPS: [(&str, &str); 6] = [
+    ("Night", "show start pause resume last-hand again"),
+    ("Terms", "goal tournament rebuys bots"),
+    ("Members", "admit decline rebuy forget revoke"),
+    ("Table", "remove readmit skip mute unmute"),
+    ("Browser", "return key-copies host-link"),
+    ("Move", "export import restore"),
+];
+
 /// The tasks of `network`: each one's heading, commands and example.
 const NETWORK_TASKS: [(&str, &str, &str); 5] = [
     ("Start a network", "new successor", "new --validator card1AAA… --validator card1BBB…"),
@@ -45,15 +55,23 @@ const SHORT_NOTES_LINES: usize = 8;
 
 /// Applies the layout to the root command.
 pub(super) fn arrange(root: Command) -> Command {
-    let header = *root.get_styles().get_header();
+    let root = shorten(root)
+        .mut_subcommand("network", arrange_network)
+        .mut_subcommand("game", |game| in_groups(game, &GAME_GROUPS));
+    in_groups(root, &GROUPS)
+}
+
+/// Lists the subcommands by group: in `-h` only their names, and in `--help` with descriptions.
+fn in_groups(command: Command, groups: &[(&str, &'static str)]) -> Command {
+    let header = *command.get_styles().get_header();
     let mut short = format!("{header}Commands:{header:#}");
     let mut long = short.clone();
-    for (heading, names) in GROUPS {
+    for (heading, names) in groups {
         let _ = write!(short, "\n  {header}{heading}{header:#}{:1$}{names}", "", 9 - heading.len());
-        let _ = write!(long, "\n {header}{heading}{header:#}\n{}", describe(&root, names).ansi());
+        let _ =
+            write!(long, "\n {header}{heading}{header:#}\n{}", describe(&command, names).ansi());
     }
-    let root = shorten(root).mut_subcommand("network", arrange_network);
-    with_list(root, short).before_long_help(long.trim_end().to_owned())
+    with_list(command, short).before_long_help(long.trim_end().to_owned())
 }
 
 fn arrange_network(network: Command) -> Command {
@@ -156,11 +174,15 @@ mod tests {
     #[test]
     fn every_command_is_in_one_group() {
         let root = commands().remove(0);
-        let mut defined: Vec<_> = root.get_subcommands().map(Command::get_name).collect();
-        let mut grouped: Vec<_> = GROUPS.iter().flat_map(|(_, names)| names.split(' ')).collect();
-        defined.sort_unstable();
-        grouped.sort_unstable();
-        assert_eq!(grouped, defined);
+        let game = root.find_subcommand("game").unwrap();
+        for (command, groups) in [(&root, &GROUPS[..]), (game, &GAME_GROUPS)] {
+            let mut defined: Vec<_> = command.get_subcommands().map(Command::get_name).collect();
+            let mut grouped: Vec<_> =
+                groups.iter().flat_map(|(_, names)| names.split(' ')).collect();
+            defined.sort_unstable();
+            grouped.sort_unstable();
+            assert_eq!(grouped, defined);
+        }
     }
 
     /// Scripts discover commands in that section, which ends at the next unindented line.
