@@ -78,12 +78,16 @@ pub(super) async fn locate(
         // After a restore, the index is ahead until the first new block.
         let found = history.locate(id)?.filter(|(height, _)| *height <= tip);
         if found.is_none() && indexed < needed.min(tip).0 {
-            let message = "the node is still indexing its blocks: retry in a second";
-            return Err(RequestError::new(Code::Busy, CauseCode::UNKNOWN_TRANSACTION, message));
+            return Err(still_indexing());
         }
         Ok(found)
     })
     .await
+}
+
+pub(super) fn still_indexing() -> RequestError {
+    let message = "the node is still indexing its blocks: retry in a second";
+    RequestError::new(Code::Busy, CauseCode::UNKNOWN_TRANSACTION, message)
 }
 
 pub(super) fn is_indexing(error: &RequestError) -> bool {
@@ -99,14 +103,17 @@ pub(super) async fn await_index(handle: &Handle) {
     }
 }
 
-/// Tells the hub of a transaction that it does not track, if a stored block has it.
+/// Tells the hub of a transaction that it does not track, if a stored block has it. Fails as
+/// busy if the history lacks it, and is behind the block that was the latest at the start.
 pub(super) async fn recall(
     handle: &Handle,
     hub: &StdArc<Hub>,
     id: TransactionId,
 ) -> Result<(), RequestError> {
-    await_index(handle).await;
-    if let Some((height, table)) = locate(handle, id, Height(0)).await?
+    let Some(history) = handle.history() else { return Ok(()) };
+    let needed = tip(handle).await?;
+    history.catch_up(needed.0).await;
+    if let Some((height, table)) = locate(handle, id, needed).await?
         && let Search::Found(_, signed) = in_block(handle, id, height).await?
         && let Ok(transaction) = signed.read()
     {

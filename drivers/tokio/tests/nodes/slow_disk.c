@@ -1,10 +1,12 @@
 // For LD_PRELOAD: delays each sync by the milliseconds in the file $LAG, or until it is removed.
 // With $BUSY, the thread stays runnable meanwhile, like one that gets no CPU time.
 // With $WRITES, the journal's writes are delayed instead.
+// With $THREAD, only the thread whose name starts with it is delayed.
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -19,7 +21,12 @@ static void lag(void) {
     for (; ms > 0 && access(path, F_OK) == 0; ms -= 50) usleep(50000);
 }
 
-static void lag_sync(void) { if (!getenv("WRITES")) lag(); }
+static void lag_sync(void) {
+    const char *wanted = getenv("THREAD");
+    char name[16] = {0};
+    prctl(PR_GET_NAME, name);
+    if (!getenv("WRITES") && (!wanted || strncmp(name, wanted, strlen(wanted)) == 0)) lag();
+}
 
 static void lag_write(int fd) {
     char link[32], path[4096] = {0};

@@ -62,6 +62,14 @@ fn await_log(home: &Path, parts: &[&str]) {
     block_until(&format!("the log has {parts:?}"), || find_line(&log(), parts));
 }
 
+fn slow_disk_library(directory: &Path) -> PathBuf {
+    let library = directory.join("slow_disk.so");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/slow_disk.c");
+    let cc = Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library).status();
+    assert!(cc.unwrap().success());
+    library
+}
+
 /// A sole validator whose syncs are delayed.
 struct SlowDisk {
     node: Process,
@@ -78,10 +86,7 @@ impl SlowDisk {
 
     fn with_variables(delay: Duration, others: &[(&str, &str)]) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let library = directory.path().join("slow_disk.so");
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/slow_disk.c");
-        let cc = Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library).status();
-        assert!(cc.unwrap().success());
+        let library = slow_disk_library(directory.path());
         let home = dealt_validator(directory.path());
         let lag = directory.path().join("lag");
         let variables = [("LD_PRELOAD", library.to_str().unwrap()), ("LAG", lag.to_str().unwrap())];
@@ -130,6 +135,39 @@ fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
     });
     disk.assert_is_named();
     disk.assert_recovers();
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn old_payment_is_busy_and_not_missing_while_the_index_is_behind() {
+    let directory = tempfile::tempdir().unwrap();
+    let (home, lag) = (dealt_validator(directory.path()), directory.path().join("lag"));
+    let mut node = start(&home, &[]);
+    let own = json(&home, &["status"])["address"].take();
+    let paid = json(&home, &["transfer", own.as_str().unwrap(), "1"]);
+    node.signal(Signal::TERM);
+    node.child.wait().unwrap();
+
+    fs::remove_file(home.join("history.redb")).unwrap();
+    fs::write(&lag, "3600000").unwrap();
+    let library = slow_disk_library(directory.path());
+    let variables = [
+        ("LD_PRELOAD", library.to_str().unwrap()),
+        ("LAG", lag.to_str().unwrap()),
+        ("THREAD", "bitcraps-hist"),
+    ];
+    let _node = start(&home, &variables);
+    let look_up = |id: &str| {
+        let socket = UnixStream::connect(home.join("api.sock")).unwrap();
+        blocking_get(socket, &format!("/v1/transactions/{id}")).unwrap().json()
+    };
+    let id = paid["id"].as_str().unwrap();
+    let error = &look_up(id)["error"];
+    assert_eq!([&error["code"], &error["effect"], &error["id"]], ["busy", "unknown", id]);
+
+    fs::remove_file(&lag).unwrap();
+    assert_eq!(look_up(id), paid);
+    assert_eq!(look_up(&"ab".repeat(32))["error"]["code"], "not_found");
 }
 
 #[test]

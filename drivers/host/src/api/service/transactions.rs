@@ -60,9 +60,19 @@ impl Service {
         wait: bool,
         mut timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
-        // After an error, the outcome stays unknown.
-        let has_time = !self.is_unknown(id)
-            || within(timeout.as_mut(), Box::pin(self.recall(id))).await.is_some();
+        if !self.is_unknown(id) {
+            return self.transaction(id, wait, timeout).await;
+        }
+        let recalled = within(timeout.as_mut(), Box::pin(self.recall(id))).await;
+        let has_time = recalled.is_some();
+        // A full node that has not searched all its blocks may well have the transaction.
+        if !self.is_light
+            && let Err(error) = recalled.unwrap_or_else(|| Err(inclusion::still_indexing()))
+            && error.code == Code::Busy
+            && self.is_unknown(id)
+        {
+            return Err(error.with_effect(Effect::Unknown, Some(id)));
+        }
         self.transaction(id, wait && has_time, timeout).await
     }
 
@@ -71,12 +81,14 @@ impl Service {
     }
 
     async fn recall(&self, id: TransactionId) -> Result<(), RequestError> {
-        if !self.is_light {
-            // A stored transaction can be found without the history.
-            let _ = inclusion::recall(&self.handle, &self.hub, id).await;
-        }
+        let searched = if self.is_light {
+            Ok(())
+        } else {
+            inclusion::recall(&self.handle, &self.hub, id).await
+        };
         if self.is_unknown(id) {
-            let Some(stored) = self.submitter.find(id).await? else { return Ok(()) };
+            // A stored transaction can be found without the history.
+            let Ok(Some(stored)) = self.submitter.find(id).await else { return searched };
             stored.recall(&self.handle, &self.hub).await?;
         }
         self.submitter.watch(id);
