@@ -123,7 +123,8 @@ async fn serve_connection(
         Ok((route, body, active)) => {
             let answering = async {
                 let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
-                let call = Call::new(Caller::Owner, &body).key(key);
+                let names: Vec<_> = request.header_names.iter().map(String::as_str).collect();
+                let call = Call::new(Caller::Owner, &body).key(key).head(&request.target, &names);
                 let response = service.serve(route, call, wait).await;
                 let _streaming = matches!(response.answer.body, Body::Lines(_)).then_some(active);
                 service.note(&request.method, &request.target, &response.answer);

@@ -9,7 +9,7 @@ use bitcraps_host::api::route::{
     slow_body, truncated_body,
 };
 use bitcraps_host::api::{
-    Answer, ApiResponse, BlockStamp, Body, CauseCode, Code, IdempotencyKey, RequestError,
+    Answer, ApiResponse, Body, CauseCode, Code, IdempotencyKey, RequestError,
 };
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
@@ -28,6 +28,7 @@ pub(crate) struct Request {
     pub(crate) accept: Option<String>,
     pub(crate) last_event_id: Option<String>,
     pub(crate) idempotency_key: Option<IdempotencyKey>,
+    pub(crate) header_names: Vec<String>,
     /// Whether the response may be chunked, which HTTP/1.0 does not support.
     allows_chunked: bool,
     /// The length of the body.
@@ -164,6 +165,7 @@ fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
         accept: first("accept"),
         last_event_id: first("last-event-id"),
         idempotency_key: IdempotencyKey::parse_headers(keys.map(|it| it.value))?,
+        header_names: parsed.headers.iter().map(|header| header.name.to_owned()).collect(),
         allows_chunked: version == 1,
         length,
         expects_continue: single("expect")?
@@ -174,11 +176,11 @@ fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
 
 async fn write(
     stream: &mut (impl AsyncWrite + Unpin),
-    ApiResponse { answer, block, .. }: ApiResponse,
+    response: ApiResponse,
     allows_chunked: bool,
 ) -> io::Result<()> {
-    let retry_after = answer.retry_after();
-    let Answer { status, allow, body } = answer;
+    let (headers, retry_after) = (response.headers(), response.answer.retry_after());
+    let Answer { status, allow, body } = response.answer;
     let (reason, kind) = (reason(status), body.content_type());
     let mut head =
         format!("HTTP/1.1 {status} {reason}\r\nConnection: close\r\nContent-Type: {kind}\r\n");
@@ -188,7 +190,7 @@ async fn write(
     if let Some(delay) = retry_after {
         head.push_str(&format!("Retry-After: {}\r\n", delay.as_secs()));
     }
-    for (name, value) in block.into_iter().flat_map(BlockStamp::headers) {
+    for (name, value) in headers {
         head.push_str(&format!("{name}: {value}\r\n"));
     }
     match body {
@@ -279,6 +281,7 @@ mod tests {
             accept: None,
             last_event_id: None,
             idempotency_key: None,
+            header_names: ["Host", "content-TYPE", "Content-Length"].map(String::from).into(),
             allows_chunked: true,
             length: 4,
             expects_continue: false,

@@ -8,6 +8,8 @@ mod reads;
 mod streams;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bitcraps_host::api::names::Labels;
@@ -22,8 +24,8 @@ use bitcraps_host::api::{
     TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal, HostedSummary,
-    HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
+    ActivityView, ApiResponse, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal,
+    HostedSummary, HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
@@ -59,6 +61,7 @@ const NEW_KEY_TIMEOUT: Duration = Duration::from_secs(1800);
 pub struct Client {
     socket: PathBuf,
     key: Option<IdempotencyKey>,
+    was_replayed: Arc<AtomicBool>,
     retries: u32,
     reads: reads::Reads,
 }
@@ -69,6 +72,7 @@ impl Client {
         Self {
             socket: data_dir.join(SOCKET_NAME),
             key: None,
+            was_replayed: Arc::default(),
             retries: 0,
             reads: reads::Reads::default(),
         }
@@ -78,7 +82,14 @@ impl Client {
     /// takes effect at most once. Use each key for only one operation.
     #[must_use]
     pub fn with_idempotency_key(&self, key: Option<IdempotencyKey>) -> Self {
-        Self { key, ..self.clone() }
+        Self { key, was_replayed: Arc::default(), ..self.clone() }
+    }
+
+    /// Returns whether the node has answered this client's key with the transaction of an earlier
+    /// request, since [`with_idempotency_key`](Self::with_idempotency_key) set it. Nodes before
+    /// 0.8.0 do not say so.
+    pub fn was_replayed(&self) -> bool {
+        self.was_replayed.load(Ordering::Relaxed)
     }
 
     /// Returns a client that retries a request up to `retries` times if the node rejects it with a
@@ -454,6 +465,9 @@ impl Client {
         }
         let request = request.body(Full::new(body)).map_err(broken)?;
         let response = sender.send_request(request).await.map_err(broken)?;
+        if response.headers().contains_key(ApiResponse::REPLAYED) {
+            self.was_replayed.store(true, Ordering::Relaxed);
+        }
         self.reads.check(&response, demanding.is_some())?;
         Ok(response)
     }

@@ -60,6 +60,7 @@ mod undecided;
 #[cfg(test)]
 #[path = "../../../../protocol/tests/golden/vectors.rs"]
 mod vectors;
+mod warnings;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, ApiResponse, Body, ErrorBody, Lines};

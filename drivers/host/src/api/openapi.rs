@@ -6,6 +6,7 @@
 
 mod clients;
 mod examples;
+mod guards;
 mod house;
 mod reads;
 
@@ -138,18 +139,19 @@ fn describe_chain(api: &mut Description) {
             json!({ "type": "object", "additionalProperties": { "type": "string" } }),
         );
     let last = format!("The number of latest entries; {HISTORY_LAST} by default without `since`.");
+    let since = "Only entries from this time on, in Unix milliseconds.";
     api.get("/v1/history", "getHistory", "Get an account's history")
         .account("query", "player", "The account; this node's by default.")
         .parameter("query", "table", "Only entries at this table.", integer(0, u32::MAX.into()))
         .parameter("query", "last", &last, integer(1, HISTORY_ENTRIES as u64))
-        .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
+        .parameter("query", "since", since, integer(0, u64::MAX))
         .returns::<HistoryView>(200, "The history.");
     let (newest, bank) = ("Start this many entries before the end.", "Read the bank of `table`.");
     api.get("/v1/history/pages", "getHistoryPage", "Read a whole ledger, oldest entries first")
         .account("query", "player", "The account; this node's by default.")
         .parameter("query", "table", "Only entries at this table.", integer(0, u32::MAX.into()))
         .parameter("query", "last", newest, integer(1, HISTORY_ENTRIES as u64))
-        .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
+        .parameter("query", "since", since, integer(0, u64::MAX))
         .parameter("query", "from", "The `next` of the previous page.", integer(0, u64::MAX))
         .parameter("query", "bank", bank, json!({ "type": "boolean" }))
         .fails(&[404])
@@ -302,7 +304,8 @@ impl Description {
         describe_transactions(&mut api);
         describe_chat(&mut api);
         describe_membership(&mut api);
-        let headers = reads::describe(&mut api);
+        let mut headers = reads::describe(&mut api);
+        guards::describe(&mut api, &mut headers);
         let errors = api.errors();
         let mut schemas = api.responses.take_definitions(true);
         for (name, schema) in api.requests.take_definitions(true) {
@@ -557,5 +560,16 @@ fn router_accepts_the_described_parameters_and_bodies() {
         let request = ApiRequest::parse(&method, &target).ok().expect(&target);
         let has_body = operation.get("requestBody").is_some();
         assert_eq!(request.takes_body(Some(JSON)), Ok(has_body), "{method} {target}");
+        assert_eq!(request.is_write(), method == "POST", "{method} {target}");
+
+        // Any other parameter is refused, or causes the only warning.
+        target += "unknown=1";
+        let Ok(request) = ApiRequest::parse(&method, &target) else {
+            assert!(request.reads_query(), "{method} {target}");
+            continue;
+        };
+        let warnings = super::warnings::of_head(&request, &target, &[]);
+        let subjects: Vec<_> = warnings.iter().map(|warning| warning.subject).collect();
+        assert_eq!(subjects, [super::warnings::Subject::Parameter], "{method} {target}");
     }
 }

@@ -126,6 +126,10 @@ pub struct Call<'a> {
     pub body: &'a [u8],
     /// The `Idempotency-Key` header. Requests that spend nothing ignore it.
     pub key: Option<&'a IdempotencyKey>,
+    /// The path and query from which the request was parsed. Only warnings depend on it.
+    pub target: &'a str,
+    /// The names of all its headers. Only warnings depend on them.
+    pub header_names: &'a [&'a str],
 }
 
 /// The sender of a request.
@@ -216,6 +220,35 @@ impl ApiRequest {
         )
     }
 
+    /// Whether the router reads the query, and refuses a parameter that it does not know.
+    pub(super) fn reads_query(&self) -> bool {
+        matches!(
+            self.route_only(),
+            Self::Labels(_)
+                | Self::Seat(..)
+                | Self::Receipt(..)
+                | Self::History(_)
+                | Self::HistoryPage(..)
+                | Self::Activity(_)
+                | Self::Blocks(_)
+                | Self::Transaction { .. }
+                | Self::Events(_)
+        )
+    }
+
+    /// Whether its method is `POST`.
+    pub(super) fn is_write(&self) -> bool {
+        self.policy().has_body || matches!(self, Self::Cancel | Self::Snapshot)
+    }
+
+    /// Returns the request without its player's name and its demand.
+    pub(super) fn route_only(&self) -> &Self {
+        if let Self::ByName(request, _) | Self::Consistent(request, _) = self {
+            return request.route_only();
+        }
+        self
+    }
+
     pub(super) fn policy(&self) -> Policy {
         use Pace::{Short, Streams, Waits};
         use Permission::{Anybody, Chat, Owner, Page, Play, Read};
@@ -270,12 +303,18 @@ impl ApiRequest {
 impl<'a> Call<'a> {
     /// Creates a call without an idempotency key.
     pub const fn new(caller: Caller<'a>, body: &'a [u8]) -> Self {
-        Self { caller, body, key: None }
+        Self { caller, body, key: None, target: "", header_names: &[] }
     }
 
     /// Sets the idempotency key.
     #[must_use]
     pub const fn key(self, key: Option<&'a IdempotencyKey>) -> Self {
         Self { key, ..self }
+    }
+
+    /// Sets the target and the names of the headers, so that the response can warn of ignored ones.
+    #[must_use]
+    pub const fn head(self, target: &'a str, header_names: &'a [&'a str]) -> Self {
+        Self { target, header_names, ..self }
     }
 }

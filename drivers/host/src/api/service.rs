@@ -3,6 +3,7 @@
 mod changes;
 mod compat;
 mod consistent;
+mod context;
 mod dispatch;
 mod group;
 mod guests;
@@ -24,6 +25,7 @@ use bitcraps_protocol::node::Status;
 use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
+use self::context::{Context, WarningLog};
 use super::answer::{Answer, ApiResponse, Body, ErrorBody};
 use super::application::Application;
 use super::group_link::GroupLink;
@@ -43,7 +45,9 @@ use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, no_path};
 use super::submitter::Submitter;
 use super::timeline::keeper::Timekeeper;
-use super::{CauseCode, Code, ConditionView, IdempotencyKey, Outcome, PluginView, RequestError};
+use super::{
+    CauseCode, Code, ConditionView, IdempotencyKey, Outcome, PluginView, RequestError, warnings,
+};
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -67,6 +71,7 @@ pub struct Service {
     labeller: Labeller,
     owners: TableOwners,
     auditor: Auditor,
+    warning_log: WarningLog,
     odds: StdArc<OddsMemory>,
     application: StdArc<Mutex<Application>>,
     is_light: bool,
@@ -108,6 +113,7 @@ impl Service {
             group_link: GroupLink::new(data_dir),
             short_codes: short_codes::ShortCodes::default(),
             auditor,
+            warning_log: WarningLog::new(),
             odds: StdArc::default(),
             application: StdArc::new(Mutex::new(Application::load(DataDir::new(data_dir)))),
             is_light: status.light,
@@ -230,11 +236,21 @@ impl Service {
     ) -> ApiResponse {
         let is_strict = matches!(request, ApiRequest::Consistent(..));
         let reader = Reader::new(&self.handle, &self.progress, is_strict);
-        let answer = self.respond_from(&reader, request, call, timeout).await;
-        ApiResponse { answer, block: reader.stamp() }
+        let (context, is_write) = (Context::new(&call, &self.warning_log), request.is_write());
+        context.warn(warnings::of_head(&request, call.target, call.header_names));
+        let result = self.try_respond(&reader, request, call, &context, pin!(timeout)).await;
+        if is_write && result.is_ok() && context.has_unused_key() {
+            context.warn([warnings::unused_key()]);
+        }
+        ApiResponse {
+            answer: result.unwrap_or_else(|error| self.error_response(error)),
+            block: reader.stamp(),
+            warnings: context.take_warnings(),
+            is_replay: context.is_replay(),
+        }
     }
 
-    /// Like [`serve`](Self::serve), without the block that a read shows.
+    /// Like [`serve`](Self::serve), without the additional headers.
     pub async fn respond(
         &self,
         request: ApiRequest,
@@ -249,17 +265,6 @@ impl Service {
         Reader::new(&self.handle, &self.progress, false)
     }
 
-    async fn respond_from(
-        &self,
-        reader: &Reader<'_>,
-        request: ApiRequest,
-        call: Call<'_>,
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Answer {
-        let result = self.try_respond(reader, request, call, pin!(timeout)).await;
-        result.unwrap_or_else(|error| self.error_response(error))
-    }
-
     fn error_response(&self, mut error: RequestError) -> Answer {
         if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
             error.cause = halt.cause.into();
@@ -271,16 +276,19 @@ impl Service {
         &self,
         reader: &Reader<'_>,
         request: ApiRequest,
-        Call { caller, body, key }: Call<'_>,
+        Call { caller, body, .. }: Call<'_>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         match (caller, request) {
             (caller, ApiRequest::Consistent(request, demand)) => {
-                self.read_consistently(reader, *request, demand, caller, timeout).await
+                self.read_consistently(reader, *request, demand, caller, context, timeout).await
             }
-            (Caller::Owner, request) => self.dispatch(reader, request, body, key, timeout).await,
+            (Caller::Owner, request) => {
+                self.dispatch(reader, request, body, context, timeout).await
+            }
             (Caller::Plugin(guest), request) => {
-                self.dispatch_guest(reader, guest, request, body, key, timeout).await
+                self.dispatch_guest(reader, guest, request, body, context, timeout).await
             }
             (Caller::Page { address, admit }, ApiRequest::PageKeys) => {
                 self.answer_key_request(address.into(), body, admit).await

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::api::{ApiRequest, ApiResponse, Call, Caller, Guest, IdempotencyKey, Service};
+use bitcraps_host::api::{ApiRequest, ApiResponse, Call, Caller, Guest, Service};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -24,16 +24,16 @@ impl ThrottledPlugin {
         Self { guest, due: Mutex::new(Instant::now()) }
     }
 
-    /// Handles the plugin's requests one at a time, with a pause after each.
-    pub(super) async fn answer(
-        &self,
+    /// Handles the plugin's requests one at a time, with a pause after each. The plugin replaces
+    /// the caller of `call`.
+    pub(super) async fn answer<'a>(
+        &'a self,
         service: &Service,
         mut request: ApiRequest,
-        body: &[u8],
-        key: Option<&IdempotencyKey>,
+        mut call: Call<'a>,
         wait: Duration,
     ) -> ApiResponse {
-        let call = Call::new(Caller::Plugin(&self.guest), body).key(key);
+        call.caller = Caller::Plugin(&self.guest);
         if matches!(request, ApiRequest::Consistent(..)) {
             // Waiting for a block costs nothing, and must not hold up the plugin's bets.
             drop(self.take_turn().await);

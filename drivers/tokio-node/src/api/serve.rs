@@ -10,8 +10,8 @@ use bitcraps_host::api::route::{
     truncated_body,
 };
 use bitcraps_host::api::{
-    ActiveRequest, Answer, ApiRequest, ApiResponse, BlockStamp, Body, Call, Caller, Connection,
-    IdempotencyKey, Lines, RequestError, Service,
+    ActiveRequest, Answer, ApiRequest, ApiResponse, Body, Call, Caller, Connection, IdempotencyKey,
+    Lines, RequestError, Service,
 };
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
@@ -70,16 +70,17 @@ impl Server {
             Ok(()) => self.handle(request, path_and_query, &connection).await,
             Err(failure) => Err(failure.into()),
         };
-        let (ApiResponse { answer, block, .. }, active) = match handled {
-            Ok((answer, active)) => (answer, Some(active)),
+        let (served, active) = match handled {
+            Ok((served, active)) => (served, Some(active)),
             Err(answer) => (answer.into(), None),
         };
+        let (headers, answer) = (served.headers(), served.answer);
         self.service.note(method.as_str(), target.path(), &answer);
         let pause_factor = self.plugin.as_ref().map_or(0, |_| PAUSE_FACTOR);
         let mut response = throttled_response(answer, pause_factor, active);
-        for (name, value) in block.into_iter().flat_map(BlockStamp::headers) {
-            let value = HeaderValue::try_from(value).expect("digits are valid in a header");
-            response.headers_mut().insert(name, value);
+        for (name, value) in headers {
+            let value = HeaderValue::try_from(value).expect("the values are printable ASCII");
+            response.headers_mut().append(name, value);
         }
         if is_reader {
             // The token is the only credential, so a page that has it may be of any origin.
@@ -95,24 +96,23 @@ impl Server {
         target: &str,
         connection: &Connection,
     ) -> Result<(ApiResponse, ActiveRequest), Answer> {
-        let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
-        let route = ApiRequest::parse(request.method().as_str(), target)?;
+        let (head, body) = request.into_parts();
+        let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
+        let route = ApiRequest::parse(head.method.as_str(), target)?;
         let route = route.with_headers(header(ACCEPT), header(LAST_EVENT_ID))?;
-        let keys = request.headers().get_all(IdempotencyKey::HEADER);
+        let keys = head.headers.get_all(IdempotencyKey::HEADER);
         let key = IdempotencyKey::parse_headers(keys.iter().map(HeaderValue::as_bytes))?;
         let content_type = header(CONTENT_TYPE);
         let body = match route.takes_body(content_type)? {
-            true => read_body(request.into_body()).await?,
+            true => read_body(body).await?,
             false => Bytes::new(),
         };
         let active = connection.start(&route)?;
-        let (key, wait) = (key.as_ref(), active.wait_limit());
+        let names: Vec<_> = head.headers.keys().map(HeaderName::as_str).collect();
+        let call = Call::new(Caller::Owner, &body).key(key.as_ref()).head(target, &names);
         let answer = match &self.plugin {
-            None => {
-                let call = Call::new(Caller::Owner, &body).key(key);
-                self.service.serve(route, call, sleep(wait)).await
-            }
-            Some(plugin) => plugin.answer(&self.service, route, &body, key, wait).await,
+            None => self.service.serve(route, call, sleep(active.wait_limit())).await,
+            Some(plugin) => plugin.answer(&self.service, route, call, active.wait_limit()).await,
         };
         Ok((answer, active))
     }

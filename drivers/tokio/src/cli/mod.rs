@@ -17,6 +17,7 @@ mod operate;
 mod outcome;
 mod output;
 mod play;
+mod replay;
 mod screen;
 mod session;
 mod shell;

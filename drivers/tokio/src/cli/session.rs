@@ -19,6 +19,7 @@ use super::host::game::plan::LOBBY;
 use super::outcome::{explain, print_doubt, send, wait_until_final};
 use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
+use super::replay::Reply;
 
 /// The interval between checks for a stalled network while a transaction is pending.
 const STALL_CHECK_INTERVAL: Duration = Duration::from_secs(3);
@@ -63,14 +64,15 @@ impl Session {
         change: Change,
         done: &str,
     ) -> anyhow::Result<()> {
-        self.report(self.submit(operation, change).await?.transaction, done)
+        self.report(self.submit(operation, change).await?.map(|played| played.transaction), done)
     }
 
     /// Prints a transaction's outcome, after `done` if it is final. Fails if the transaction did.
-    pub(crate) fn report(&self, view: TransactionView, done: &str) -> anyhow::Result<()> {
+    pub(crate) fn report(&self, reply: Reply<TransactionView>, done: &str) -> anyhow::Result<()> {
+        let view = &reply.view;
         let done = if matches!(view.state, TransactionState::Final { .. }) { done } else { "" };
-        self.output.answer(&view, || format!("{done}{}", words::transaction(&view)))?;
-        failure(view.state)
+        self.output.answer(&reply, || format!("{done}{}", words::transaction(view)))?;
+        failure(reply.view.state)
     }
 
     /// Submits a table action, then prints `done`, the outcome and the player's position.
@@ -85,7 +87,7 @@ impl Session {
         if submitted.as_ref().is_err_and(|error| cause(error) == CauseCode::PAUSED.into()) {
             self.explain_pause(table).await;
         }
-        let view = submitted?;
+        let Reply { view, replayed } = submitted?;
         let is_final = matches!(view.transaction.state, TransactionState::Final { .. });
         let seat = match is_final && view.roll.is_none() {
             // The action succeeded even if this query fails.
@@ -100,7 +102,8 @@ impl Session {
         let shooter =
             view.roll.iter().flat_map(|it| it.shooter.iter().filter(|next| **next != it.player));
         let labels = Labels::fetch(&self.client, shooter.collect::<Vec<_>>()).await;
-        self.output.answer(&Played { view: &view, standing }, || match (&view.roll, &seat) {
+        let reply = Reply { view: Played { view: &view, standing }, replayed };
+        self.output.answer(&reply, || match (&view.roll, &seat) {
             (Some(roll), _) => seat::after_roll(roll, &labels),
             (None, Some(seat)) => {
                 let outcome = words::transaction(&view.transaction);
@@ -130,17 +133,21 @@ impl Session {
         &self,
         operation: OperationRequest,
         change: Change,
-    ) -> anyhow::Result<PlayedView> {
+    ) -> anyhow::Result<Reply<PlayedView>> {
         let until = validity(&operation);
         let client = self.client.with_idempotency_key(change.idempotency_key);
         if change.no_wait {
-            return Ok(client.submit(operation, false).await.map_err(explain)?.into());
+            let sent = client.submit(operation, false).await.map_err(explain);
+            return Ok(Reply::of(&client, sent)?.map(PlayedView::from));
         }
-        let sent = send(&client, operation, &print_doubt).await?;
-        match self.settled(&sent.id, &until).await {
+        let sent = Reply::of(&client, send(&client, operation, &print_doubt).await)?;
+        match self.settled(&sent.view.id, &until).await {
+            Ok(view) => Ok(Reply { view, replayed: sent.replayed }),
             // A repeated idempotency key can name a transaction that the node no longer tracks.
-            Err(_) if matches!(sent.state, TransactionState::Final { .. }) => Ok(sent.into()),
-            settled => settled,
+            Err(_) if matches!(sent.view.state, TransactionState::Final { .. }) => {
+                Ok(sent.map(PlayedView::from))
+            }
+            Err(error) => Err(error),
         }
     }
 

@@ -14,6 +14,7 @@ pub(crate) const JSON: &str = "Content-Type: application/json\r\n";
 pub(crate) struct Response {
     /// Zero if there is no status line.
     pub(crate) status: u16,
+    head: String,
     /// `None` if the headers are incomplete.
     pub(crate) body: Option<String>,
 }
@@ -22,7 +23,13 @@ impl Response {
     fn parse(text: &str) -> Self {
         let status = text.split(' ').nth(1).and_then(|code| code.parse().ok());
         let body = text.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
-        Self { status: status.unwrap_or(0), body }
+        let head = text.split("\r\n\r\n").next().unwrap_or_default().to_owned();
+        Self { status: status.unwrap_or(0), head, body }
+    }
+
+    /// Returns all values of a header, given its name as the server writes it.
+    pub(crate) fn headers(&self, name: &str) -> Vec<&str> {
+        self.head.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).collect()
     }
 
     /// Returns the body, or null if it is not JSON.
@@ -31,16 +38,24 @@ impl Response {
     }
 }
 
-/// Sends `request` as it is, and returns the status and JSON body of the response.
-pub(crate) async fn exchange(
+/// Sends `request` as it is.
+pub(crate) async fn send(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     request: &[u8],
-) -> (u16, Value) {
+) -> Response {
     // A server may answer and close before it has read everything.
     let _ = stream.write_all(request).await;
     let mut bytes = Vec::new();
     let _ = in_time(stream.read_to_end(&mut bytes)).await.unwrap();
-    let response = Response::parse(&String::from_utf8_lossy(&bytes));
+    Response::parse(&String::from_utf8_lossy(&bytes))
+}
+
+/// Like [`send`], but returns the status and JSON body of the response.
+pub(crate) async fn exchange(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: &[u8],
+) -> (u16, Value) {
+    let response = send(stream, request).await;
     (response.status, response.json())
 }
 

@@ -151,8 +151,11 @@ async fn a_refused_key_is_a_new_attempt_after_a_light_node_restarts() {
             true => crash(&mut cluster, 1).await,
             false => crash_before_outcome(&mut cluster, 1).await,
         }
-        let paid = pay(&player, "a", &to, 1500).await.unwrap();
-        assert_eq!(pay(&player, "a", &to, 1500).await, Ok(paid));
+        let client = keyed(&player, "a");
+        let retry = async || in_time(client.execute(transfer(&to, 1500), |_| {})).await.unwrap();
+        let paid = retry().await.unwrap();
+        assert!(!client.was_replayed());
+        assert_eq!((retry().await.unwrap(), client.was_replayed()), (paid, true));
         assert_eq!(received(&cluster, &to).await, 501);
     }
 }

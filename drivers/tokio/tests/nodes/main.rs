@@ -42,6 +42,7 @@ mod game;
 #[cfg(slow_tests)]
 mod gateway;
 mod group;
+mod guards;
 mod hands;
 mod history;
 mod hostile;

@@ -159,6 +159,12 @@ async fn limits_work_on_smol() {
 }
 
 #[tokio::test]
+async fn guards_are_reported_on_smol() {
+    crate::guards::ignored_guards_cause_warnings(light().await).await;
+    crate::guards::replays_are_marked(light().await).await;
+}
+
+#[tokio::test]
 async fn consistent_reads_work_on_smol() {
     crate::reads::demands_are_met(light().await, &[]).await;
 }

@@ -1,10 +1,13 @@
 //! The header `Idempotency-Key`, and the identity of a request that has it.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use bitcraps_protocol::wire::Hash;
 use serde::{Deserialize, Serialize};
 
 use crate::api::RequestError;
 use crate::api::answer::json;
+use crate::sys::sync::StdArc;
 
 const KEY_BYTES: usize = 255;
 
@@ -24,6 +27,19 @@ pub(in crate::api) struct ScopedKey {
 pub(in crate::api) struct KeyedRequest {
     pub(in crate::api) key: ScopedKey,
     pub(super) fingerprint: Hash,
+    is_replay: StdArc<AtomicBool>,
+}
+
+impl KeyedRequest {
+    /// Has `is_replay` set if the request turns out to be one, whether it then succeeds or fails.
+    pub(in crate::api) fn reporting_to(self, is_replay: StdArc<AtomicBool>) -> Self {
+        Self { is_replay, ..self }
+    }
+
+    /// Reports that its outcome is that of an earlier request's transaction.
+    pub(super) fn mark_replay(&self) {
+        self.is_replay.store(true, Ordering::Release);
+    }
 }
 
 impl ScopedKey {
@@ -68,7 +84,8 @@ impl IdempotencyKey {
     ) -> KeyedRequest {
         let hash = Hash::of_bytes("bitcraps 2026 idempotency key", self.0.as_bytes());
         let fingerprint = Hash::of_bytes("bitcraps 2026 idempotent request", &json(request));
-        KeyedRequest { key: ScopedKey { plugin: plugin.map(Into::into), hash }, fingerprint }
+        let key = ScopedKey { plugin: plugin.map(Into::into), hash };
+        KeyedRequest { key, fingerprint, is_replay: StdArc::default() }
     }
 }
 

@@ -108,12 +108,12 @@ impl Deduplicator {
     pub(super) async fn resume(&mut self, request: &KeyedRequest) -> Result<Resumed, RequestError> {
         Ok(match self.look_up(request).await? {
             Lookup::Free => Resumed::Free,
-            Lookup::Tracked(record) => Resumed::Accepted(record.into()),
+            Lookup::Tracked(record) => Resumed::Accepted(replay(request, record)),
             Lookup::Untracked(record, _) if request.key.plugin.is_some() => {
                 Resumed::NeedsBudget(record.id)
             }
             Lookup::Untracked(record, attempt) => {
-                let resent = self.resend(&request.key, record, attempt).await?;
+                let resent = self.retry(request, record, attempt).await?;
                 resent.map_or(Resumed::Free, Resumed::Accepted)
             }
         })
@@ -128,9 +128,9 @@ impl Deduplicator {
         let reserved = prepared.reserved.take();
         let earlier = match self.look_up(request).await? {
             Lookup::Free => None,
-            Lookup::Tracked(record) => Some(Ok(record.into())),
+            Lookup::Tracked(record) => Some(Ok(replay(request, record))),
             Lookup::Untracked(record, attempt) => {
-                self.resend(&request.key, record, attempt).await.transpose()
+                self.retry(request, record, attempt).await.transpose()
             }
         };
         let result = match earlier {
@@ -265,6 +265,7 @@ impl Deduplicator {
             ));
         }
         if record.state == State::Cancelled {
+            request.mark_replay();
             let error = RequestError::new(
                 Code::Failed,
                 CauseCode::WITHDRAWN,
@@ -409,6 +410,27 @@ impl Deduplicator {
         if error.cause.is(CauseCode::NONCE_USED) { Ok(None) } else { Err(error) }
     }
 
+    /// Calls [`Self::resend`], and marks a replay. After a refusal, it is a new attempt instead.
+    async fn retry(
+        &mut self,
+        request: &KeyedRequest,
+        record: Record,
+        attempt: Attempt,
+    ) -> Result<Option<Accepted>, RequestError> {
+        let (was_refused, is_nonce_used) = (record.was_refused(), attempt.is_nonce_used);
+        let resent = self.resend(&request.key, record, attempt).await;
+        let is_replay = match &resent {
+            Ok(None) => false,
+            // With a used nonce, it was final already, whatever the record says.
+            Ok(Some(_)) => !was_refused || is_nonce_used,
+            Err(_) => !was_refused,
+        };
+        if is_replay {
+            request.mark_replay();
+        }
+        resent
+    }
+
     /// Submits a stored transaction again. Returns `None` if blocks prove that it cannot execute.
     async fn resend(
         &mut self,
@@ -506,6 +528,11 @@ impl From<Record> for Accepted {
     fn from(record: Record) -> Self {
         Self { id: record.id, invitation: record.invitation.map(|it| *it) }
     }
+}
+
+fn replay(request: &KeyedRequest, record: Record) -> Accepted {
+    request.mark_replay();
+    record.into()
 }
 
 /// Returns the store in `slot`, which is opened on first use.

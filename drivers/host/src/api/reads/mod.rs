@@ -44,8 +44,9 @@ impl Consistency {
 
     /// Splits a query string into its demand and its other parameters.
     pub(super) fn split(query: &str) -> (Self, String) {
-        let is_own =
-            |pair: &&str| parameters(pair).any(|(name, _)| name == "min_height" || name == "fresh");
+        let is_own = |pair: &&str| {
+            parameters(pair).any(|(name, value)| Self::of_parameter(&name, &value).is_some())
+        };
         let (own, rest): (Vec<_>, Vec<_>) = query.split('&').partition(is_own);
         (Self::parse(&own.join("&")), rest.join("&"))
     }
@@ -54,19 +55,27 @@ impl Consistency {
     fn parse(query: &str) -> Self {
         let mut demand = Self::default();
         for (name, value) in parameters(query) {
-            if name == "fresh" {
-                match &*value.to_lowercase() {
-                    "" | "true" | "1" | "yes" => demand.fresh = true,
-                    "false" | "0" | "no" => {}
-                    _ => tracing::warn!("a read's fresh is neither true nor false, and is ignored"),
-                }
-            } else if let Ok(height) = numeric(&value) {
-                demand.min_height = demand.min_height.max(Some(height));
-            } else {
-                tracing::warn!("a read's min_height is not a block height, and is ignored");
+            if let Some(Ok(part)) = Self::of_parameter(&name, &value) {
+                demand.fresh |= part.fresh;
+                demand.min_height = demand.min_height.max(part.min_height);
             }
         }
         demand
+    }
+
+    /// Returns the demand of one parameter, or why its value is invalid. `None` for other names.
+    pub(super) fn of_parameter(name: &str, value: &str) -> Option<Result<Self, &'static str>> {
+        Some(match name {
+            "min_height" => {
+                numeric(value).map(Self::at_least).map_err(|_| "it is not a block height")
+            }
+            "fresh" => match &*value.to_lowercase() {
+                "" | "true" | "1" | "yes" => Ok(Self::FRESH),
+                "false" | "0" | "no" => Ok(Self::default()),
+                _ => Err("it is neither true nor false"),
+            },
+            _ => return None,
+        })
     }
 }
 

@@ -8,7 +8,9 @@ use std::task::Poll;
 use bitcraps_protocol::block::Height;
 use futures_channel::oneshot;
 
-use super::{Answer, ApiRequest, Caller, CauseCode, Code, Reader, RequestError, Service, Timeout};
+use super::{
+    Answer, ApiRequest, Caller, CauseCode, Code, Context, Reader, RequestError, Service, Timeout,
+};
 use crate::api::Consistency;
 use crate::api::request::Permission;
 use crate::api::route::no_path;
@@ -63,12 +65,14 @@ impl Service {
         request: ApiRequest,
         demand: Consistency,
         caller: Caller<'_>,
+        context: &Context<'_>,
         mut timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         let least = self.reach(&request, demand, caller, timeout.as_mut()).await?;
         let _turn = within(timeout.as_mut(), self.turns.take()).await.ok_or_else(crowded)?;
         for _ in 0..ATTEMPTS {
-            let result = self.dispatch(reader, request.clone(), &[], None, timeout.as_mut()).await;
+            let result =
+                self.dispatch(reader, request.clone(), &[], context, timeout.as_mut()).await;
             if result.is_err() && reader.oldest().is_none() {
                 return result;
             }

@@ -9,7 +9,7 @@ use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
 
 use super::spending::{parse_spending, parse_transaction};
-use super::{Reader, Service, Timeout, parse};
+use super::{Context, Reader, Service, Timeout, parse};
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
 use crate::api::hand_file::HandFile;
@@ -17,7 +17,7 @@ use crate::api::route::{OPENAPI, no_path};
 use crate::api::stream::Snapshot;
 use crate::api::{
     self, Answer, ApiRequest, CauseCode, ChatView, Code, EventId, EventStream, Follow,
-    GroupRenewal, IdempotencyKey, Lines, RequestError, SnapshotView, ask, light,
+    GroupRenewal, Lines, RequestError, SnapshotView, ask, light,
 };
 
 impl Service {
@@ -26,14 +26,14 @@ impl Service {
         reader: &Reader<'_>,
         request: ApiRequest,
         body: &[u8],
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         let request =
             if self.is_relay { request } else { self.labeller.route(reader, request).await? };
         self.admit_chat(&request)?;
         if self.is_light {
-            return self.dispatch_light(reader, request, body, key, timeout).await;
+            return self.dispatch_light(reader, request, body, context, timeout).await;
         }
         if self.is_relay
             && !matches!(
@@ -112,7 +112,9 @@ impl Service {
                 let frame = reader.query(api::blocks_frame).await?;
                 Answer::of(&spawn_blocking(move || api::fill_blocks(frame, records)).await?)
             }
-            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Submit => {
+                self.submit(None, parse_transaction(body, context)?, context, timeout).await?
+            }
             ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
             ApiRequest::Say => {
@@ -124,10 +126,12 @@ impl Service {
                 let lines = ask::query(handle, move |node| api::lines(node, room)).await?;
                 Answer::of(&self.owners.mark(room, lines).await)
             }
-            ApiRequest::Invite => self.invite(parse_spending(body)?, key, timeout).await?,
+            ApiRequest::Invite => {
+                self.invite(parse_spending(body, context)?, context, timeout).await?
+            }
             ApiRequest::InviteGroup => {
                 let invitation =
-                    self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?;
+                    self.invite_group(GroupRenewal::parse(body)?, context, timeout).await?;
                 Answer::of(&self.with_short_code(invitation))
             }
             ApiRequest::KeyCopies => Answer::of(&self.key_copies().await?),
@@ -159,7 +163,7 @@ impl Service {
         reader: &Reader<'_>,
         request: ApiRequest,
         body: &[u8],
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         let handle = &self.handle;
@@ -197,7 +201,9 @@ impl Service {
             ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
             ApiRequest::Supply => return Err(light::refuses("add up all chips")),
             ApiRequest::Tables => Answer::of(&light::tables(reader).await?),
-            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Submit => {
+                self.submit(None, parse_transaction(body, context)?, context, timeout).await?
+            }
             ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
             ApiRequest::Say => {

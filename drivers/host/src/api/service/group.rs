@@ -6,10 +6,10 @@ use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 
-use super::{CauseCode, Code, IdempotencyKey, Outcome, RequestError, Service, Timeout};
+use super::{CauseCode, Code, Context, Outcome, RequestError, Service, Timeout};
 use crate::api::submitter::{Accepted, Prepared, partial};
 use crate::api::timeline::keeper::block_time;
-use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
+use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask, warnings};
 use crate::sys::sync::lock;
 
 /// The longest lifetime of an invitation: ten years.
@@ -17,14 +17,15 @@ const MAX_SECONDS: u64 = 3650 * 24 * 60 * 60;
 
 impl Service {
     /// Sets the invitation's budget aside, and returns its ticket once that is final. A repeated
-    /// `key` returns the current invitation.
+    /// idempotency key returns the current invitation.
     pub(super) async fn invite_group(
         &self,
         request: GroupRenewal,
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         mut timeout: Timeout<'_>,
     ) -> Result<GroupInvitationView, RequestError> {
         check(&request)?;
+        context.warn(warnings::of_renewal(&request));
         let keeps = request.keep_current && !request.new_link;
         let _guard = if keeps { None } else { Some(self.renewals.begin()?) };
         let read = |node: &Node| node.state().game(&node.address().peer).cloned();
@@ -38,7 +39,7 @@ impl Service {
         let renews = !keeps || previous.is_none();
         let late = |error| partial(renews, error);
         if renews {
-            self.renew(request, key, game.as_ref(), table, timeout).await?;
+            self.renew(request, context, game.as_ref(), table, timeout).await?;
             game = ask::query(&self.handle, read).await?;
         }
         let current = game.and_then(|game| game.invitation);
@@ -59,12 +60,12 @@ impl Service {
     async fn renew(
         &self,
         mut request: GroupRenewal,
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         game: Option<&Game>,
         table: TableId,
         mut timeout: Timeout<'_>,
     ) -> Result<(), RequestError> {
-        let key = key.map(|key| key.of(None, &request));
+        let key = context.keyed(None, &request);
         let data_dir = &self.renewals.data_dir;
         let current = game.and_then(|game| game.invitation.as_ref());
         let usual = game.map_or(0, |game| game.buy_in.0);

@@ -11,9 +11,9 @@ use bitcraps_protocol::node::Node;
 use super::super::blocking::spawn_blocking;
 use super::super::purse::{Reserved, Wanted};
 use super::super::{After, EventId, EventStream, Follow, PluginView, ask};
+use super::spending::parse_transaction;
 use super::{
-    Answer, ApiRequest, CauseCode, Code, Guest, IdempotencyKey, Reader, RequestError, Service,
-    Timeout, parse,
+    Answer, ApiRequest, CauseCode, Code, Context, Guest, Reader, RequestError, Service, Timeout,
 };
 use crate::sys::sync::{StdArc, lock};
 
@@ -37,18 +37,20 @@ impl Service {
         guest: &Guest,
         request: ApiRequest,
         body: &[u8],
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         guest.admit(request.policy().permission)?;
         match request {
             ApiRequest::Events(follow) => self.follow(follow, guest.hears_chat()).await,
-            ApiRequest::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
+            ApiRequest::Submit => {
+                self.submit(Some(guest), parse_transaction(body, context)?, context, timeout).await
+            }
             // Searching the history is not throttled, and its results evict the owner's outcomes.
             ApiRequest::Transaction { id, wait } if !self.is_relay => {
                 self.transaction(id, wait, timeout).await
             }
-            other => self.dispatch(reader, other, body, None, timeout).await,
+            other => self.dispatch(reader, other, body, context, timeout).await,
         }
     }
 

@@ -6,32 +6,41 @@ use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::node::Node;
 use serde::de::DeserializeOwned;
 
-use super::{Answer, Guest, IdempotencyKey, Outcome, RequestError, Service, Timeout, parse};
+use super::{Answer, Context, Guest, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
+use crate::api::warnings::{self, Subject, Warning};
 use crate::api::{
     CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, light,
 };
 
-/// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded
-/// or a value is ambiguous.
-pub(super) fn parse_spending<T: DeserializeOwned>(body: &[u8]) -> Result<T, RequestError> {
+/// Parses the body of a request that spends chips, and warns if an amount looks rounded or a value
+/// is ambiguous.
+pub(super) fn parse_spending<T: DeserializeOwned>(
+    body: &[u8],
+    context: &Context<'_>,
+) -> Result<T, RequestError> {
     let request = parse(body)?;
     // The parsed request no longer shows whether an amount was a number or a string.
-    for warning in rounding::warning_in(body).into_iter().chain(saved_text::ambiguities(body)) {
-        tracing::warn!("{warning}");
-    }
+    let texts = rounding::warning_in(body).into_iter().chain(saved_text::ambiguities(body));
+    context.warn(texts.map(about_value));
     Ok(request)
 }
 
-/// Like [`parse_spending`], and also warns of a repeated key in house rules.
-pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, RequestError> {
-    let request: TransactionRequest = parse_spending(body)?;
-    if matches!(request.operation, OperationRequest::OpenTable { .. })
-        && let Some(warning) = saved_text::repeated_key_warning(body)
-    {
-        tracing::warn!("{warning}");
+/// Like [`parse_spending`], and also checks house rules.
+pub(super) fn parse_transaction(
+    body: &[u8],
+    context: &Context<'_>,
+) -> Result<TransactionRequest, RequestError> {
+    let request: TransactionRequest = parse_spending(body, context)?;
+    if matches!(request.operation, OperationRequest::OpenTable { .. }) {
+        context.warn(saved_text::repeated_key_warning(body).map(about_value));
     }
+    context.warn(warnings::of_operation(&request.operation));
     Ok(request)
+}
+
+const fn about_value(text: String) -> Warning {
+    Warning { subject: Subject::Value, text }
 }
 
 impl Service {
@@ -40,14 +49,14 @@ impl Service {
         &self,
         guest: Option<&Guest>,
         request: TransactionRequest,
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         let TransactionRequest { operation, wait } = request;
         if let Some(guest) = guest {
             guest.admit_operation(&operation)?;
         }
-        let key = key.map(|key| key.of(guest.map(Guest::name), &operation));
+        let key = context.keyed(guest.map(Guest::name), &operation);
         let prepare = async {
             self.admit_game(&operation).await?;
             // Resolved after the idempotency check, so a retry cannot pay a name's next owner.
@@ -121,13 +130,13 @@ impl Service {
     pub(super) async fn invite(
         &self,
         request: InvitationRequest,
-        key: Option<&IdempotencyKey>,
+        context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         if request.chips == 0 {
             return Ok(Answer::of(&self.inviter.invite(&self.handle, request).await?.0));
         }
-        let key = key.map(|key| key.of(None, &request));
+        let key = context.keyed(None, &request);
         let prepare = async {
             let (invitation, payment) = self.inviter.invite(&self.handle, request).await?;
             let operation = payment.expect("the ticket carries chips");

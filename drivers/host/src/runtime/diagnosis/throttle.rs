@@ -10,7 +10,7 @@ const INTERVALS: [u64; 5] = [60, 600, 3600, 6 * 3600, 24 * 3600];
 const RESET_AFTER: Duration = Duration::from_secs(3600);
 
 /// The rate limit of one fault.
-pub(super) struct Throttle {
+pub(crate) struct Throttle {
     burst: usize,
     admitted: usize,
     suppressed: u64,
@@ -20,12 +20,12 @@ pub(super) struct Throttle {
 
 impl Throttle {
     /// Creates a limit that admits the first `burst` events at once.
-    pub(super) const fn new(burst: usize) -> Self {
+    pub(crate) const fn new(burst: usize) -> Self {
         Self { burst, admitted: 0, suppressed: 0, last_event: Time::ZERO, next_line: Time::ZERO }
     }
 
     /// Counts an event. If it may be logged, returns how many were suppressed since the last line.
-    pub(super) fn admit(&mut self, now: Time) -> Option<u64> {
+    pub(crate) fn admit(&mut self, now: Time) -> Option<u64> {
         if now.since(std::mem::replace(&mut self.last_event, now)) >= RESET_AFTER {
             self.admitted = 0;
         } else if now < self.next_line {

@@ -15,6 +15,7 @@ use crate::cli::exit::Usage;
 use crate::cli::outcome::explain;
 use crate::cli::output::qr::Qr;
 use crate::cli::output::{aside, grouped, quantity};
+use crate::cli::replay::Reply;
 use crate::cli::session::Session;
 
 /// The number of retries while another renewal is in progress.
@@ -38,19 +39,22 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let page = if link { Some(page(session).await?) } else { None };
     if invite.group {
         let invitation = renew(&session.client, &invite).await?;
-        aside(&terms(&invitation));
+        aside(&terms(&invitation.view));
         if link && let Some(short) = super::announce::short_code(&session.client).await {
             aside(&format!("on the same Wi-Fi, open {} and type {}", short.address, short.code));
         }
         let has_radio = session.client.condition().await.is_ok_and(|it| it.bluetooth.is_some());
-        let bluetooth = BluetoothInvitation::of(&invitation.ticket).filter(|_| has_radio);
+        let bluetooth = BluetoothInvitation::of(&invitation.view.ticket).filter(|_| has_radio);
         bluetooth.iter().for_each(|bluetooth| aside(&bluetooth.lines().join("\n")));
-        return print(session, &invitation, &invitation.ticket, page, qr, bluetooth);
+        return print(session, &invitation, &invitation.view.ticket, page, qr, bluetooth);
     }
     let chips = chips.unwrap_or(0);
     let request = InvitationRequest { chips, table, relay };
+    if chips == 0 && invite.idempotency_key.is_some() {
+        aside("warning: --idempotency-key is ignored, because this ticket carries no chips");
+    }
     let client = session.client.with_idempotency_key(invite.idempotency_key);
-    let invitation = client.invite(&request).await;
+    let invitation = Reply::of(&client, client.invite(&request).await);
     let invitation = invitation.map_err(|error| if chips > 0 { explain(error) } else { error })?;
     if relay && session.client.status().await?.private.is_none() {
         aside(
@@ -65,7 +69,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
             grouped(chips)
         ));
     }
-    print(session, &invitation, &invitation.ticket, page, qr, None)
+    print(session, &invitation, &invitation.view.ticket, page, qr, None)
 }
 
 async fn page(session: &Session) -> anyhow::Result<String> {
@@ -79,7 +83,10 @@ async fn page(session: &Session) -> anyhow::Result<String> {
 
 /// Creates or renews the group invitation, which keeps the terms that `invite` does not name. Warns
 /// if the new players could not play.
-pub(crate) async fn renew(client: &Client, invite: &Invite) -> anyhow::Result<GroupInvitationView> {
+pub(crate) async fn renew(
+    client: &Client,
+    invite: &Invite,
+) -> anyhow::Result<Reply<GroupInvitationView>> {
     let mut renewal = GroupRenewal::default();
     renewal.buy_in = invite.chips;
     renewal.places = invite.players;
@@ -88,7 +95,8 @@ pub(crate) async fn renew(client: &Client, invite: &Invite) -> anyhow::Result<Gr
     renewal.new_link = invite.new_link;
     renewal.table = invite.table;
     let keyed = client.with_idempotency_key(invite.idempotency_key.clone());
-    let invitation = keyed.with_retries(BUSY_RETRIES).renew_group(&renewal).await?;
+    let reply = Reply::of(&keyed, keyed.with_retries(BUSY_RETRIES).renew_group(&renewal).await)?;
+    let invitation = &reply.view;
     // The link is renewed even if this query fails.
     let obstacles = match night::found(client.table(invitation.table).await) {
         Ok(Some(table)) => {
@@ -107,7 +115,7 @@ pub(crate) async fn renew(client: &Client, invite: &Invite) -> anyhow::Result<Gr
     {
         aside(&format!("warning: {advice}"));
     }
-    Ok(invitation)
+    Ok(reply)
 }
 
 /// Returns the choice that `--approve` or `--no-approve` makes, if either is given.

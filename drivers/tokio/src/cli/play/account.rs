@@ -8,6 +8,7 @@ use crate::cli::args::Change;
 use crate::cli::outcome;
 use crate::cli::output::labels::label;
 use crate::cli::output::{aside, quantity};
+use crate::cli::replay::Reply;
 use crate::cli::session::Session;
 
 pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyhow::Result<()> {
@@ -43,7 +44,7 @@ pub(crate) async fn transfer(
 
 /// Prints the outcome of a transaction.
 pub(crate) async fn transaction(session: &Session, id: &str) -> anyhow::Result<()> {
-    session.report(outcome::look_up(&session.client, id).await?.transaction, "")
+    session.report(Reply::new(outcome::look_up(&session.client, id).await?.transaction), "")
 }
 
 /// Sets the player's name, or removes it if `name` is `None`.

@@ -28,6 +28,7 @@ use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, NumberOrOff, OwnTable, Rebuy};
 use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::{aside, grouped, quantity, words};
+use crate::cli::replay::Reply;
 use crate::cli::session::{Session, timeline};
 
 /// The time that `status` waits for the game, which a light node must fetch from its peers.
@@ -245,9 +246,9 @@ async fn admit_all(session: &Session, change: Change) -> anyhow::Result<()> {
             )?;
         }
         let admit = OperationRequest::Admit { player: player.peer };
-        let view = submit(session, admit, change).await?;
-        session.output.words(&outcome(&view, format!("admitted {}", player.called)))?;
-        views.push(view);
+        let reply = submit(session, admit, change).await?;
+        session.output.words(&outcome(&reply.view, format!("admitted {}", player.called)))?;
+        views.push(reply);
     }
     if session.output.json { session.output.answer(&views, String::new) } else { Ok(()) }
 }
@@ -313,17 +314,17 @@ async fn execute(
     change: Change,
     done: String,
 ) -> anyhow::Result<()> {
-    let view = submit(session, operation, change).await?;
-    session.output.answer(&view, || outcome(&view, done))
+    let reply = submit(session, operation, change).await?;
+    session.output.answer(&reply, || outcome(&reply.view, done))
 }
 
 async fn submit(
     session: &Session,
     operation: OperationRequest,
     change: Change,
-) -> anyhow::Result<TransactionView> {
+) -> anyhow::Result<Reply<TransactionView>> {
     match session.submit(operation, change).await {
-        Ok(played) => Ok(played.transaction),
+        Ok(reply) => Ok(reply.map(|played| played.transaction)),
         Err(error) => Err(room::explain(session, error).await),
     }
 }

@@ -10,6 +10,7 @@ use super::find;
 use crate::cli::args::Change;
 use crate::cli::exit::refusal;
 use crate::cli::output::{aside, quantity};
+use crate::cli::replay::Reply;
 use crate::cli::session::Session;
 
 const NEXT_STEP: &str = "to make room, run: bitcraps game forget --absent";
@@ -23,7 +24,7 @@ const EFFECTS: &str = "Forgotten members keep their chips, but leave the standin
 struct Forgetting<'a> {
     members: &'a [&'a RankView],
     /// One for each member; empty without `--yes`.
-    transactions: Vec<TransactionView>,
+    transactions: Vec<Reply<TransactionView>>,
 }
 
 /// Describes a game that is full or nearly full.
@@ -84,8 +85,8 @@ pub(super) async fn forget_absent(
     }
     for member in &members {
         let forget = OperationRequest::Forget { player: member.player.peer.clone() };
-        let sent = session.submit(forget, change.clone()).await?.transaction;
-        session.output.words(&super::outcome(&sent, forgotten(&member.player.called)))?;
+        let sent = session.submit(forget, change.clone()).await?.map(|played| played.transaction);
+        session.output.words(&super::outcome(&sent.view, forgotten(&member.player.called)))?;
         view.transactions.push(sent);
     }
     if session.output.json { session.output.answer(&view, String::new) } else { Ok(()) }

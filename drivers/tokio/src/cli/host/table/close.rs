@@ -10,6 +10,7 @@ use tokio::time::sleep;
 use super::find;
 use crate::cli::args::Change;
 use crate::cli::output::{aside, grouped, words};
+use crate::cli::replay::Reply;
 use crate::cli::session::Session;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -17,7 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 #[derive(Serialize)]
 struct Closed {
     #[serde(flatten)]
-    transaction: TransactionView,
+    transaction: Reply<TransactionView>,
     /// The bank that went back to the owner, if this node knows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     bank: Option<u64>,
@@ -26,8 +27,8 @@ struct Closed {
 pub(super) async fn run(session: &Session, table: u32, change: Change) -> anyhow::Result<()> {
     let Session { client, output } = session;
     let close = OperationRequest::CloseTable { table };
-    let transaction = session.submit(close, change).await?.transaction;
-    let TransactionState::Final { height, .. } = transaction.state else {
+    let transaction = session.submit(close, change).await?.map(|played| played.transaction);
+    let TransactionState::Final { height, .. } = transaction.view.state else {
         return session.report(transaction, "");
     };
     if find(client, table).await?.is_some() {
@@ -53,7 +54,7 @@ pub(super) async fn run(session: &Session, table: u32, change: Change) -> anyhow
     let view = Closed { transaction, bank: final_bank(client, table, height).await };
     output.answer(&view, || {
         let bank = view.bank.map_or(String::new(), |bank| format!(" of {}", grouped(bank)));
-        let outcome = words::transaction(&view.transaction);
+        let outcome = words::transaction(&view.transaction.view);
         format!("{outcome}. Table {table} is closed, and its bank{bank} is in your account.")
     })
 }
