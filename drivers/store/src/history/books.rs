@@ -28,6 +28,8 @@ pub(super) struct BatchWriter<'t> {
     activity: Table<'t, u64, &'static [u8]>,
     transactions: Table<'t, u64, &'static [u8]>,
     facts: Option<Coverage>,
+    /// Whether the batch has anything but empty blocks.
+    pub(super) has_effects: bool,
 }
 
 /// The block being written.
@@ -68,6 +70,7 @@ impl<'t> BatchWriter<'t> {
             activity: writing.open_table(ACTIVITY)?,
             transactions: writing.open_table(TRANSACTIONS)?,
             facts: None,
+            has_effects: false,
         })
     }
 

@@ -1,11 +1,14 @@
 //! The loop of the indexing thread, which decides when to read the journal and when to commit.
 //!
 //! The node never wakes this thread; only a request does. The state root is compared with the
-//! newest header once per batch, before the commit.
+//! newest header once per batch, before the commit. Reads see every commit at once, but only some
+//! commits are synced.
 
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
+
+use bitcraps_protocol::chain::Effects;
 
 use super::books::BatchWriter;
 use super::buffer::{MAX_ENTRIES, RowCache};
@@ -28,7 +31,10 @@ const MAX_BATCH_BLOCKS: u64 = 2048;
 /// is waiting.
 const BUSY_ENTRIES: usize = 64;
 /// The interval between durable commits. After a crash, later batches are derived again.
-const SYNC_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const SYNC_INTERVAL: Duration = Duration::from_secs(10);
+/// The same while only empty blocks are unsynced. A sync writes more than the journal does for
+/// such a block.
+const IDLE_SYNC_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// The state of the indexing thread that outlasts a rebuild.
 pub(super) struct Indexing<'a> {
@@ -37,6 +43,14 @@ pub(super) struct Indexing<'a> {
     waiting: Vec<Waiter>,
     /// Whether a rebuild is under way. If that fails too, the next one waits.
     pub(super) is_rebuilding: bool,
+}
+
+/// Decides which commits are durable.
+#[derive(Default)]
+struct SyncSchedule {
+    synced_at: Option<Instant>,
+    /// Whether anything but empty blocks has been indexed since.
+    has_effects: bool,
 }
 
 impl<'a> Indexing<'a> {
@@ -49,28 +63,26 @@ impl<'a> Indexing<'a> {
         let History { store, journal, genesis, .. } = self.history;
         let (mut facts, mut cache) = (store.facts()?, RowCache::default());
         let mut replay = Replay::new(journal, genesis, self.history.beginning(facts)?);
-        let mut durable_at = Instant::now();
+        let mut syncs = SyncSchedule::default();
         while !self.is_stopped() {
             store.check_reads()?;
-            let before = facts;
             let mut is_all = true;
-            let mut durable = false;
             if let Some(first) = self.next_unindexed(&mut replay, facts)? {
-                let is_due = || {
-                    durable = Instant::now() >= durable_at;
-                    durable
-                };
-                is_all = store.write(is_due, &mut cache, |writer| {
-                    let is_all = self.fill_batch(writer, first, &mut replay, &mut facts)?;
+                let before = facts;
+                let mut is_durable = false;
+                store.write(&mut cache, |writer| {
+                    is_all = self.fill_batch(writer, first, &mut replay, &mut facts)?;
                     replay.check()?;
-                    Ok(is_all)
+                    syncs.has_effects |= writer.has_effects;
+                    is_durable = syncs.is_due(Instant::now());
+                    Ok(is_durable)
                 })?;
+                if is_durable && facts != before {
+                    syncs = SyncSchedule { synced_at: Some(Instant::now()), has_effects: false };
+                }
             }
             self.is_rebuilding &= !is_all;
             self.history.set_outage(None);
-            if durable && facts != before {
-                durable_at = Instant::now() + SYNC_INTERVAL;
-            }
             self.wake_waiters(facts);
             self.wait(match (is_all, self.waiting.is_empty()) {
                 (true, true) => IDLE_POLL,
@@ -146,6 +158,9 @@ impl<'a> Indexing<'a> {
         replay: &Replay,
         facts: &mut Option<Coverage>,
     ) -> Result<(), HistoryError> {
+        // A checkpoint counts, because pruning follows it.
+        writer.has_effects |=
+            !matches!(next, Next::Block(executed) if executed.effects == Effects::default());
         match next {
             Next::Checkpoint(height, position) => return writer.checkpoint(*height, *position),
             Next::State { slot, fetched } => {
@@ -228,9 +243,33 @@ impl<'a> Indexing<'a> {
     }
 }
 
+impl SyncSchedule {
+    fn is_due(&self, now: Instant) -> bool {
+        let interval = if self.has_effects { SYNC_INTERVAL } else { IDLE_SYNC_INTERVAL };
+        self.synced_at.is_none_or(|synced_at| now >= synced_at + interval)
+    }
+}
+
 impl Waiter {
     /// Returns whether its block is within `facts`, or its time is up.
     fn is_ready(&self, facts: Option<Coverage>, now: Instant) -> bool {
         facts.map_or(0, |facts| facts.height) >= self.height || now >= self.until
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn play_is_synced_after_ten_seconds_and_empty_blocks_after_ten_minutes() {
+        let start = Instant::now();
+        for (synced_at, has_effects, first_second) in
+            [(None, false, 0), (Some(start), true, 10), (Some(start), false, 600)]
+        {
+            let schedule = SyncSchedule { synced_at, has_effects };
+            let is_due = |second: &u64| schedule.is_due(start + Duration::from_secs(*second));
+            assert_eq!((0..3600).find(is_due), Some(first_second));
+        }
     }
 }

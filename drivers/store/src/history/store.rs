@@ -249,30 +249,27 @@ impl Store {
     }
 
     /// Writes a batch atomically. A crash may lose the batches since the last durable one, which
-    /// are then derived again. `is_durable` is called just before the commit.
-    pub(super) fn write<T>(
+    /// are then derived again. `write` returns whether this one must be durable.
+    pub(super) fn write(
         &self,
-        is_durable: impl FnOnce() -> bool,
         cache: &mut RowCache,
-        write: impl FnOnce(&mut BatchWriter<'_>) -> Result<T, HistoryError>,
-    ) -> Result<T, HistoryError> {
+        write: impl FnOnce(&mut BatchWriter<'_>) -> Result<bool, HistoryError>,
+    ) -> Result<(), HistoryError> {
         let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
         let database = database.as_ref().ok_or(HistoryError::Closed)?;
         contained(|| {
             let mut writing = database.begin_write()?;
             let mut writer = BatchWriter::open(&writing, cache)?;
-            let written = write(&mut writer)?;
+            let durable = write(&mut writer)?;
             let facts = writer.finish()?;
             if let Some(facts) = facts {
                 writing.open_table(FACTS)?.insert((), &*encode(&facts))?;
             }
-            let durable = is_durable();
             let durability = if durable { Durability::Immediate } else { Durability::None };
             writing.set_durability(durability)?;
             // Avoids a scan of the whole file after a crash.
             writing.set_quick_repair(durable);
-            writing.commit()?;
-            Ok(written)
+            Ok(writing.commit()?)
         })
     }
 

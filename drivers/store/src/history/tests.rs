@@ -736,6 +736,47 @@ fn database_is_not_closed_at_a_low_priority_and_keeps_its_last_batch() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+#[cfg(not(windows))] // redb's lock keeps the test from copying an open database.
+fn empty_blocks_are_readable_at_once_but_only_play_is_synced() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    let indexer = fixture.keep();
+    let history = indexer.history();
+    fixture.adds_up(&history);
+    let file = fixture.directory.path().join(store::FILE);
+    let network = fixture.genesis.network();
+    let height_after_crash = || {
+        let copy = tempfile::tempdir().unwrap();
+        fs::copy(&file, copy.path().join(store::FILE)).unwrap();
+        indexed_height(copy.path(), network)
+    };
+    let add_empty_block = |fixture: &mut HistoryFixture| {
+        let height = fixture.node.header().height;
+        fixture.until(|node| node.header().height > height);
+        fixture.adds_up(&history);
+    };
+    // The sync of play that came too soon after the first one is made up for by an empty block.
+    fixture.play(1);
+    fixture.adds_up(&history);
+    let played = fixture.node.header().height;
+    thread::sleep(indexing::SYNC_INTERVAL);
+    add_empty_block(&mut fixture);
+    assert!(height_after_crash() >= played);
+
+    let synced = fs::read(&file).unwrap();
+    thread::sleep(indexing::SYNC_INTERVAL);
+    add_empty_block(&mut fixture);
+    add_empty_block(&mut fixture);
+    assert!(fixture.node.header().height.0 < INTERVAL, "a checkpoint would be synced");
+    assert!(fs::read(&file).unwrap() == synced, "an empty block has written to the file");
+
+    drop(indexer);
+    fs::write(&file, synced).unwrap();
+    fixture.adds_up(&fixture.keep().history());
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn history_resumes_after_a_full_disk_without_a_rebuild() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
@@ -744,7 +785,7 @@ fn history_resumes_after_a_full_disk_without_a_rebuild() {
     fixture.adds_up(&history);
     history.store.is_full.store(true, Ordering::SeqCst);
     // A durable commit fails at once, and leaves redb refusing every other user.
-    let commit = || history.store.write(|| true, &mut buffer::RowCache::default(), |_| Ok(()));
+    let commit = || history.store.write(&mut buffer::RowCache::default(), |_| Ok(true));
     assert_eq!([commit(), commit()].map(|it| it.unwrap_err().is_damage()), [false; 2]);
     fixture.play(2);
     let height = fixture.node.header().height.0;
