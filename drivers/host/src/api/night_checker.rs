@@ -1,7 +1,8 @@
 //! Checks the scores of tournaments: follows the hosts' signed records, feeds each night's [`Audit`]
 //! with verified receipts, and stores the result.
 //!
-//! It runs on a thread of its own, which sleeps until there is a block, a new peer or a request.
+//! It runs on a thread of its own, which sleeps until there is a block, a record, a new peer or a
+//! request.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;
@@ -43,7 +44,8 @@ const CHECKED_NIGHTS: usize = 2;
 /// The minimum interval between steps while a tournament runs, and otherwise.
 const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The time after a block in which the host's next record is expected. Nothing announces it.
+/// The time after a block in which a running tournament's next record is expected. Other records
+/// are noticed within a second.
 const RECORD_WAIT: Duration = Duration::from_secs(2);
 /// The longest sleep, and the longest delay before a missing receipt is requested again.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -188,13 +190,13 @@ impl Worker {
             let began = Instant::now();
             let has_games = self.block_on_step();
             let is_busy = !self.audits.is_empty();
-            self.sleep(began + if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL }, false);
-            let expects_record = has_games && began < expects_until;
+            let expects_record = has_games && is_busy && began < expects_until;
             if !expects_record && !self.has_unstored_report {
                 let retries = self.audits.values().filter_map(|running| running.retry);
                 let until = retries.map(|(at, _)| at).fold(began + MAX_WAIT, Instant::min);
                 self.sleep(until, true);
             }
+            self.sleep(began + if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL }, false);
             if self.shared.has_news.swap(false, Ordering::AcqRel) {
                 expects_until = Instant::now() + RECORD_WAIT;
             }
@@ -338,6 +340,8 @@ impl Worker {
         let checked = report.map(|report| (dossier, report));
         if reports.get(&night) != checked.as_ref() {
             self.has_unstored_report = true;
+            // The lock delays its reader until the report is in place.
+            self.handle.note_game_change();
             let Some((dossier, report)) = checked else { return drop(reports.remove(&night)) };
             self.is_store_urgent |= dossier.latest().is_final() || !report.check.alarms.is_empty();
             reports.insert(night, (dossier, report));
@@ -449,6 +453,15 @@ impl Records for LightNode {
 
 /// Wakes the thread when a record may have arrived.
 fn subscribe(handle: &Handle, shared: StdArc<Shared>, thread: Thread) {
+    let (watcher, waiter) = (shared.clone(), thread.clone());
+    let mut version = 0;
+    handle.every_second(move |node| {
+        let current = node.night_records_version();
+        if std::mem::replace(&mut version, current) != current {
+            watcher.wake(&waiter);
+        }
+        if watcher.is_stopping() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
     let is_light = handle.status().light;
     handle.subscribe(move |notice| {
         match notice {

@@ -211,12 +211,10 @@ impl Service {
     }
 
     /// Publishes the lifecycle state if it has changed, advances this node's application to
-    /// validate, ends its group link in real time, and has waiting reads check again. The driver
-    /// calls this every second.
+    /// validate, and has waiting reads check again. The driver calls this every second.
     pub fn look(&self) {
         self.hub.note_life(&self.handle.life());
         Application::advance(&self.application, &self.handle);
-        Timekeeper::advance(&self.timekeeper, &self.handle);
         self.progress.wake();
         self.barriers.wake();
     }

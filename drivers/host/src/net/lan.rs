@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::mpsc;
+use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -42,9 +43,7 @@ const SUGGEST_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Announces a node and reports discovered peers to it, until dropped.
 pub struct Lan {
-    daemon: ServiceDaemon,
-    /// Dropping it ends the announcements.
-    _announces: mpsc::Sender<()>,
+    daemon: Arc<ServiceDaemon>,
 }
 
 /// The content of a node's announcement.
@@ -111,7 +110,7 @@ impl Lan {
 
     /// Announces the listen address, and reports discovered peers of the same network to the node.
     fn start(announcement: Announcement, handle: &Handle) -> Result<Self, LanError> {
-        let daemon = ServiceDaemon::new()?;
+        let daemon = Arc::new(ServiceDaemon::new()?);
         let announced = Tables::default();
         daemon.register(announcement.service(&announced)?)?;
         let found = daemon.browse(SERVICE)?;
@@ -119,10 +118,8 @@ impl Lan {
         let links = handle.links();
         // Ends when the daemon closes the channel.
         thread::spawn(move || suggest(&found, &network, &own, &links));
-        let (announces, stop) = mpsc::channel();
-        let (announcing, handle) = (daemon.clone(), handle.clone());
-        thread::spawn(move || keep_announcing(&announcing, &announcement, &handle, &stop));
-        Ok(Self { daemon, _announces: announces })
+        keep_announcing(&daemon, announcement, handle);
+        Ok(Self { daemon })
     }
 }
 
@@ -178,26 +175,27 @@ impl Drop for Lan {
     }
 }
 
-/// Updates the announcement whenever the open tables have changed, until `stop` is closed.
-fn keep_announcing(
-    daemon: &ServiceDaemon,
-    announcement: &Announcement,
-    handle: &Handle,
-    stop: &mpsc::Receiver<()>,
-) {
+/// Updates the announcement whenever the open tables have changed, until `daemon` is dropped.
+fn keep_announcing(daemon: &Arc<ServiceDaemon>, announcement: Announcement, handle: &Handle) {
+    let daemon = Arc::downgrade(daemon);
     let mut announced = Tables::default();
-    while let Err(mpsc::RecvTimeoutError::Timeout) = stop.recv_timeout(REFRESH_INTERVAL) {
-        let (sender, receiver) = mpsc::channel();
-        handle.query(move |node| drop(sender.send(Tables::of(node))));
-        let Ok(tables) = receiver.recv_timeout(REFRESH_INTERVAL) else { continue };
-        if tables == announced {
-            continue;
+    let mut refreshed_at = Instant::now();
+    handle.every_second(move |node| {
+        let Some((daemon, node)) = daemon.upgrade().zip(node.full()) else {
+            return ControlFlow::Break(());
+        };
+        if refreshed_at.elapsed() >= REFRESH_INTERVAL {
+            refreshed_at = Instant::now();
+            let tables = Tables::of(node);
+            // Registering does not block. A failure is retried at the next refresh.
+            if tables != announced
+                && announcement.service(&tables).and_then(|own| daemon.register(own)).is_ok()
+            {
+                announced = tables;
+            }
         }
-        // A failure is retried in the next iteration.
-        if announcement.service(&tables).and_then(|service| daemon.register(service)).is_ok() {
-            announced = tables;
-        }
-    }
+        ControlFlow::Continue(())
+    });
 }
 
 /// Suggests the addresses of other nodes of the network to the node.

@@ -32,6 +32,7 @@ mod status;
 mod supply;
 #[cfg(test)]
 mod tests;
+mod watchers;
 mod workers;
 
 pub use contacts::{Away, Unreachable};

@@ -64,17 +64,6 @@ impl Listeners {
         self.tasks.spawn(serve(accept, handler, on_accept, stop, CONNECTIONS));
     }
 
-    /// Runs a background task until the stop signal.
-    pub(super) fn spawn(&mut self, work: impl Future<Output = ()> + Send + 'static) {
-        let mut stop = self.stop.clone();
-        self.tasks.spawn(async move {
-            tokio::select! {
-                () = work => {}
-                _ = stop.wait_for(|stopping| *stopping) => {}
-            }
-        });
-    }
-
     /// Waits for all tasks to end after the stop signal.
     pub(super) async fn finish(mut self) {
         while self.tasks.join_next().await.is_some() {}

@@ -9,11 +9,13 @@ mod listen;
 mod plugin;
 mod serve;
 
-use std::io;
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
+use std::{io, thread};
 
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::CONNECTIONS;
@@ -40,7 +42,6 @@ use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::data_dir::{DataDir, write_whole};
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 pub(crate) use self::guard::{host_name, is_loopback};
 pub(crate) use self::listen::Listeners;
@@ -73,6 +74,8 @@ pub struct Api {
     tcp: Option<SocketAddr>,
     stop: watch::Sender<bool>,
     listeners: Listeners,
+    /// Dropping it ends the thread of [`watch_life`].
+    _life: mpsc::Sender<Infallible>,
 }
 
 /// An error while starting the API.
@@ -147,14 +150,8 @@ impl Api {
             let token = Some(Arc::from(token));
             listeners.serve_tcp(listener, Server { token, ..server }.into_handler());
         }
-        let polled = Arc::clone(&service);
-        listeners.spawn(async move {
-            loop {
-                polled.look();
-                sleep(LIFE_POLL_INTERVAL).await;
-            }
-        });
-        Ok(Self { service, tcp, stop, listeners })
+        let life = watch_life(&service).map_err(at)?;
+        Ok(Self { service, tcp, stop, listeners, _life: life })
     }
 
     /// Returns the TCP address of the API, if any.
@@ -189,4 +186,21 @@ impl Api {
         self.stop.send_replace(true);
         self.listeners.finish().await;
     }
+}
+
+/// Calls [`Service::look`] until the result is dropped. It has a thread, because a timer of tokio
+/// takes three wake-ups, and because it must also report that the node's thread hangs.
+fn watch_life(service: &Arc<Service>) -> io::Result<mpsc::Sender<Infallible>> {
+    service.look();
+    let (stop, stopped) = mpsc::channel();
+    let service = Arc::downgrade(service);
+    let watch = move || {
+        while stopped.recv_timeout(LIFE_POLL_INTERVAL) == Err(RecvTimeoutError::Timeout)
+            && let Some(service) = service.upgrade()
+        {
+            service.look();
+        }
+    };
+    thread::Builder::new().name("bitcraps-life".to_owned()).spawn(watch)?;
+    Ok(stop)
 }

@@ -12,6 +12,7 @@ use bitcraps_host::{Handle, journal};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::night::{NightId, Terms};
+use bitcraps_protocol::node::Node;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -24,7 +25,7 @@ use crate::task::blocking;
 const RETRY_FACTOR: u32 = 20;
 const MIN_RETRY_DELAY: Duration = Duration::from_secs(5);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
-/// The interval at which the node's stage is read.
+/// The interval at which the journal is checked for an awaited block.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for which a backup waits for the block that caused it.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -247,37 +248,37 @@ impl Job {
 
 impl Stage {
     /// Waits until the node has left `current`.
-    async fn after(node: &Handle, current: Option<Self>) -> (Self, Height) {
-        loop {
-            sleep(POLL_INTERVAL).await;
+    async fn after(handle: &Handle, current: Option<Self>) -> (Self, Height) {
+        let own = handle.clone();
+        let probe = move |node: Option<&Node>| {
+            let next = Self::read(&own, node?);
             // Checked last: the night's first backup must have the file with its terms.
-            if let Some(next) = Self::of(node).await.filter(|(stage, _)| Some(*stage) != current)
-                && !node.is_night_starting()
-            {
-                return next;
-            }
-        }
+            (Some(next.0) != current && !own.is_night_starting()).then_some(next)
+        };
+        handle.wait_for(probe).await
     }
 
     /// Returns the stage of a running full node, and a height that has reached it.
-    async fn of(node: &Handle) -> Option<(Self, Height)> {
-        let status = node.status();
+    async fn of(handle: &Handle) -> Option<(Self, Height)> {
+        let own = handle.clone();
+        let (sender, receiver) = oneshot::channel();
+        // The backups may have ended meanwhile.
+        handle.query(move |node| _ = sender.send(Self::read(&own, node)));
+        receiver.await.ok()
+    }
+
+    fn read(handle: &Handle, node: &Node) -> (Self, Height) {
+        let status = handle.status();
         let epoch = status.epoch;
         let network_key = status.private.as_ref().map(|private| private.version);
-        let (sender, receiver) = oneshot::channel();
-        node.query(move |node| {
-            let state = node.state();
-            let game = state.game(&node.address().peer);
-            let night = game.map(|game| (game.night, state.table(game.table).is_some()));
-            let invitation = game.and_then(|game| Some(game.invitation.as_ref()?.terms.key));
-            let host = node.address().peer;
-            let records =
-                game.and_then(|game| node.night_records(NightId { host, started: game.started }));
-            let tournament = records.map(|own| (own.latest().terms, own.latest().is_final()));
-            let stage = Self { epoch, network_key, night, invitation, tournament };
-            // The backups may have ended meanwhile.
-            let _ = sender.send((stage, node.header().height));
-        });
-        receiver.await.ok()
+        let state = node.state();
+        let host = node.address().peer;
+        let game = state.game(&host);
+        let night = game.map(|game| (game.night, state.table(game.table).is_some()));
+        let invitation = game.and_then(|game| Some(game.invitation.as_ref()?.terms.key));
+        let records =
+            game.and_then(|game| node.night_records(NightId { host, started: game.started }));
+        let tournament = records.map(|own| (own.latest().terms, own.latest().is_final()));
+        (Self { epoch, network_key, night, invitation, tournament }, node.header().height)
     }
 }

@@ -1,6 +1,7 @@
 //! An embeddable node: [`Running`] starts and stops the node of a data directory together with its
 //! links, local API, LAN discovery and backups.
 
+mod address_changes;
 mod compat;
 mod found;
 mod monitor;
@@ -36,6 +37,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+#[doc(hidden)]
+pub use self::address_changes::AddressChanges;
 use self::found::found;
 use self::monitor::Monitor;
 pub use self::preflight::check_start;

@@ -10,20 +10,24 @@ use bitcraps_host::api::Service;
 use bitcraps_host::config::Settings;
 use bitcraps_host::launch::Launched;
 use bitcraps_host::net::tcp::{Addresses, Limits};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::RunError;
+use crate::sys::NetworkChanges;
 use crate::task::blocking;
 use crate::web::{Web, WebConfig};
 
-/// The interval for checking the machine's address.
+/// The minimum interval between two checks of the machine's address.
 const ADDRESS_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct WebServer {
     pub(super) web: Web,
     /// The page's URL at startup.
     pub(super) url: String,
+    /// Signals each new URL.
+    pub(super) moves: watch::Receiver<()>,
     /// Aborted on drop.
     _follower: JoinSet<()>,
 }
@@ -59,10 +63,12 @@ impl WebServer {
         service.serves_page_at(url.clone());
         service.listens_for_pages_on(at);
         let mut follower = JoinSet::new();
+        let (moved, moves) = watch::channel(());
         if can_move {
-            follower.spawn(follow(Arc::new(addresses), at, url.clone(), service.clone(), links));
+            let addresses = Arc::new(addresses);
+            follower.spawn(follow(addresses, at, url.clone(), service.clone(), links, moved));
         }
-        Ok(Some(Self { web, url, _follower: follower }))
+        Ok(Some(Self { web, url, moves, _follower: follower }))
     }
 }
 
@@ -73,9 +79,10 @@ async fn follow(
     mut url: String,
     service: Arc<Service>,
     links: Links,
+    moved: watch::Sender<()>,
 ) {
+    let mut changes = NetworkChanges::subscribe();
     loop {
-        sleep(ADDRESS_POLL_INTERVAL).await;
         let addresses = addresses.clone();
         let current = blocking(move || addresses.page(at)).await;
         if current != url {
@@ -83,6 +90,9 @@ async fn follow(
             tracing::info!(url, "the page has a new address");
             Web::announce(&links, &url);
             service.moves_page_to(url.clone());
+            moved.send_replace(());
         }
+        sleep(ADDRESS_POLL_INTERVAL).await;
+        changes.next().await;
     }
 }

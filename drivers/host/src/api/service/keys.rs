@@ -172,7 +172,9 @@ impl Service {
             KeyRequest::Return { player, to, since, token } => {
                 let to = unhex(&to).and_then(|to| to.try_into().ok()).ok_or_else(invalid)?;
                 let request = ReturnRequest { player: parse_peer(&player)?, to, since, token };
-                Answer::of(&lock(&keys.copies).request(source, &request, keys.now())?)
+                let response = lock(&keys.copies).request(source, &request, keys.now())?;
+                self.handle.note_game_change();
+                Answer::of(&response)
             }
         })
     }

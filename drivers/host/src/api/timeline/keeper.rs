@@ -4,6 +4,7 @@
 //! replaces the invitation with one that expires at once. Revoking it instead would give the next
 //! night another link.
 
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
@@ -56,10 +57,23 @@ struct Attempt {
 }
 
 impl Timekeeper {
-    /// Loads the timeline. Later queries of the node see it updated.
+    /// Loads the timeline, and updates it every second. Later queries of the node see it updated.
     pub(in crate::api) fn start(handle: &Handle, data_dir: &Path) -> StdArc<Mutex<Self>> {
         let this = StdArc::new(Mutex::new(Self::load(data_dir, handle.initial_time())));
-        Self::advance(&this, handle);
+        let weak = StdArc::downgrade(&this);
+        let own = handle.clone();
+        let advance = move |node: Option<&Node>| {
+            let Some(this) = weak.upgrade() else { return ControlFlow::Break(()) };
+            lock(&this).advance(&own, node);
+            ControlFlow::Continue(())
+        };
+        let first = advance.clone();
+        if handle.status().light {
+            let _ = first(None);
+        } else {
+            handle.query(move |node| _ = first(Some(node)));
+        }
+        handle.every_second(move |node| advance(node.full()));
         this
     }
 
@@ -80,26 +94,20 @@ impl Timekeeper {
         }
     }
 
-    /// Takes a reading, and ends the link if it is due.
-    pub(in crate::api) fn advance(this: &StdArc<Mutex<Self>>, handle: &Handle) {
-        let status = handle.status();
-        if status.light {
-            let mut this = lock(this);
-            if status.time.as_millis() != this.previous_ms {
-                this.observe(status.time, LIGHT_TOLERANCE_MS);
+    /// Takes a reading, and ends the link if it is due. `node` is that of a full node.
+    fn advance(&mut self, handle: &Handle, node: Option<&Node>) {
+        let Some(node) = node else {
+            let status = handle.status();
+            if status.light && status.time.as_millis() != self.previous_ms {
+                self.observe(status.time, LIGHT_TOLERANCE_MS);
             }
             return;
+        };
+        self.observe(block_time(node), TOLERANCE_MS);
+        if let Some(transaction) = self.close_link(node) {
+            // The next reading retries.
+            handle.submit(Command::Submit(transaction), drop);
         }
-        let this = this.clone();
-        let submitter = handle.clone();
-        handle.query(move |node| {
-            let mut this = lock(&this);
-            this.observe(block_time(node), TOLERANCE_MS);
-            if let Some(transaction) = this.close_link(node) {
-                // The next reading retries.
-                submitter.submit(Command::Submit(transaction), drop);
-            }
-        });
     }
 
     pub(in crate::api) const fn timeline(&self) -> &Timeline {

@@ -29,6 +29,7 @@ use crate::runtime::listeners::Listeners;
 use crate::runtime::pending_writes::PendingWrites;
 use crate::runtime::records::RecordCall;
 use crate::runtime::services::Services;
+use crate::runtime::watchers::Watchers;
 use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
 pub(crate) use held::HeldFrames;
 pub(crate) use queue::Priority;
@@ -167,6 +168,7 @@ pub(crate) struct Shared {
     pub(super) record_calls: Mutex<Vec<RecordCall>>,
     /// The number of nights whose terms are not stored yet.
     pub(super) night_starts: Mutex<u32>,
+    pub(super) watchers: Watchers,
 }
 
 #[derive(Default)]
@@ -318,6 +320,7 @@ impl Drop for Inbox {
         // Dropping closures and sinks may need this lock.
         drop(state);
         drop(dropped);
+        self.shared.watchers.clear();
     }
 }
 

@@ -43,8 +43,8 @@ use crate::sys::clock::{self, Clock};
 use crate::sys::memory;
 use crate::sys::sync::{Arc, StdArc};
 
-/// The interval of wall clock events. Also bounds how late a deadline fires after a suspend,
-/// during which timed waits do not advance.
+/// The interval of wall clock events and of the watchers' probes. Also bounds how late a deadline
+/// fires after a suspend, during which timed waits do not advance.
 const WALL_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time after which a turn leaves the rest of its batch to the next one, so that timers, jobs
@@ -355,6 +355,7 @@ impl Loop {
             self.check_history();
             self.remember_validators();
             self.prioritize_links();
+            self.shared.watchers.run(&self.machine);
         }
         Ok(())
     }
