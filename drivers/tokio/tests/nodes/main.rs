@@ -48,6 +48,8 @@ mod history;
 mod hostile;
 mod http;
 mod idempotency;
+#[cfg(target_os = "linux")]
+mod idle;
 mod isolated;
 mod joining;
 mod keepsakes;

@@ -136,7 +136,7 @@ fn run_retry_recipe(directory: &Path, overrides: &str) -> (Value, usize) {
 }
 
 /// Does what a player's page does to leave a spare key and ask for it back. Returns its code.
-fn ask_for_spare_key(web: &str, home: &Path) -> String {
+pub(crate) fn ask_for_spare_key(web: &str, home: &Path) -> String {
     let post = |body: Value| {
         let headers = format!("Origin: http://localhost\r\n{}", http::JSON);
         let request = http::request("POST /keys", &headers, &body.to_string());

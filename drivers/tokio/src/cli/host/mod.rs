@@ -19,6 +19,7 @@ mod night;
 pub(super) mod reach;
 mod received;
 pub(super) mod rescue;
+mod signal;
 pub(super) mod standings;
 mod stop;
 pub(super) mod table;
@@ -174,7 +175,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         };
         tokio::select! {
             ended = night => ended,
-            ended = halt::report(session, &has_started, &is_halted) => ended,
+            ended = halt::report(session, running.handle(), &has_started, &is_halted) => ended,
             never = halt::report_recovery(running.handle()) => match never {},
             ended = console.run() => ended,
         }

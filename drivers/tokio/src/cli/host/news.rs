@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{GameView, PersonView, bank_name};
+use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
+use bitcraps_protocol::event::Notice;
+use futures_util::StreamExt as _;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -12,11 +15,13 @@ use super::game::page::word;
 use super::game::{plan, room, scores, tournament};
 use super::key_requests::KeyRequests;
 use super::received::Reports;
+use super::signal;
 use super::standings::{self, Period};
 use crate::cli::dev::Humans;
 use crate::cli::output::labels;
 use crate::cli::session::Session;
 
+/// The minimum interval between two reads of the game, and the interval while a line is held back.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The polls for which a newcomer without a name is not reported. A name can be set only after
 /// joining, and usually follows in the next block.
@@ -36,7 +41,12 @@ pub(super) async fn report(
     let mut unnamed = Unnamed::default();
     let mut received = Reports::default();
     let mut check_polls = 0;
+    let mut transactions =
+        signal::on(node, |notice| matches!(notice, Notice::Finalized { transactions: 1.., .. }));
+    // The director reports what empty blocks do to the game.
+    let mut game_changes = node.game_changes();
     loop {
+        let mut is_up_to_date = false;
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(mut game) = session.client.game(host).await
             && is_settled(&game, &mut check_polls)
@@ -51,6 +61,9 @@ pub(super) async fn report(
             lines.extend(received.news(&session.client, &game).await);
             lines.extend(full);
             if let Ok(copies) = session.client.key_copies().await {
+                // Nothing announces that a request has expired.
+                is_up_to_date =
+                    copies.waiting.is_empty() && unnamed.0.is_empty() && !received.is_behind(&game);
                 lines.extend(asking.news(copies.waiting, Instant::now()));
             }
             if !lines.is_empty() {
@@ -59,7 +72,23 @@ pub(super) async fn report(
             before = Some(game);
         }
         sleep(POLL_INTERVAL).await;
+        if is_up_to_date {
+            tokio::select! {
+                Some(()) = transactions.recv() => {}
+                Some(()) = game_changes.next() => {}
+                () = link_expiry(node, before.as_ref()) => {}
+            }
+        }
     }
+}
+
+/// Waits until the game's link is due to expire, by the wall clock.
+async fn link_expiry(node: &Handle, game: Option<&GameView>) {
+    let link = game.and_then(|game| game.invitation.as_ref());
+    let Some(expires_ms) = link.filter(|link| !link.expired).map(|link| link.expires_ms) else {
+        return std::future::pending().await;
+    };
+    node.wait_for(move |_| (unix_ms() >= expires_ms).then_some(())).await;
 }
 
 /// Whether the host's program and the node's check have caught up with the game, so that its

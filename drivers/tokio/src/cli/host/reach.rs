@@ -48,6 +48,7 @@ const ADDRESS_FILE: &str = "link-address";
 const LOCAL_DOMAINS: [&str; 5] = [".local", ".lan", ".internal", ".home.arpa", ".localhost"];
 
 const COLUMNS: usize = 80;
+/// The interval between polls while a change or a hint is pending.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of polls for which a new address must last, so that a short outage prints nothing.
 const SETTLE_POLLS: u32 = 3;
@@ -140,10 +141,14 @@ pub(super) async fn watch(
     output: Output,
     print_invitation: impl AsyncFn() -> anyhow::Result<()>,
 ) -> Infallible {
+    let mut changes = running.address_changes();
     let Some(address) = LinkAddress::of(running) else { return std::future::pending().await };
     let mut watcher = Watcher::new(&address);
     let mut polls_without_ipv6 = if address.lacks_ipv6() { IPV6_POLLS } else { 0 };
     loop {
+        if !watcher.is_counting() && !(1..IPV6_POLLS).contains(&polls_without_ipv6) {
+            changes.wait().await;
+        }
         sleep(POLL_INTERVAL).await;
         let Some(address) = LinkAddress::of(running) else { continue };
         polls_without_ipv6 = if address.lacks_ipv6() { polls_without_ipv6 + 1 } else { 0 };
@@ -319,7 +324,7 @@ struct Watcher {
     seen: (String, u32),
     /// The number of remote connections before the last invitation.
     connections: u64,
-    /// The number of polls until the usual causes are due; 0 once they have been.
+    /// The number of polls until the usual causes are due; 0 if they no longer apply.
     hint_in: u32,
 }
 
@@ -343,15 +348,27 @@ impl Watcher {
         }
     }
 
+    /// Whether further polls can report something although the address stays the same.
+    fn is_counting(&self) -> bool {
+        self.seen.0 != self.settled || self.hint_in > 0 && self.is_on_local_network()
+    }
+
+    fn is_on_local_network(&self) -> bool {
+        is_local_host(&self.settled) && !is_loopback_host(&self.settled)
+    }
+
     fn poll(&mut self, address: &LinkAddress) -> Option<Change> {
         if address.host != self.settled {
             return self.settle(address);
         }
         self.seen = (address.host.clone(), 0);
-        if address.is_loopback() || !is_local_host(&address.host) {
+        if !self.is_on_local_network() {
             return None;
         }
-        let is_due = self.hint_in == 1 && address.remote_connections == self.connections;
+        if address.remote_connections != self.connections {
+            self.hint_in = 0;
+        }
+        let is_due = self.hint_in == 1;
         self.hint_in = self.hint_in.saturating_sub(1);
         is_due.then_some(Change::NobodyConnected)
     }
@@ -547,13 +564,28 @@ mod tests {
         assert!(dead_link_note("192.168.178.123:65535").iter().all(|line| line.len() <= COLUMNS));
     }
 
-    /// Polls each host with its number of connections for a number of times. Returns the changes
-    /// with the numbers of their polls.
+    /// Shows each host with its number of connections for a number of seconds, and polls as
+    /// [`watch`] does. Returns the changes with their times.
     fn watched(steps: &[(&str, u64, usize)]) -> Vec<(u32, Change)> {
         let mut watcher = Watcher::new(&at(steps[0].0, 0));
         let polls = steps.iter().flat_map(|step| std::iter::repeat_n(step, step.2));
-        let changes = polls.map(|&(host, connections, _)| watcher.poll(&at(host, connections)));
+        let mut previous = steps[0].0;
+        let changes = polls.map(|&(host, connections, _)| {
+            let is_due = std::mem::replace(&mut previous, host) != host || watcher.is_counting();
+            if is_due { watcher.poll(&at(host, connections)) } else { None }
+        });
         (1..).zip(changes).filter_map(|(poll, change)| Some((poll, change?))).collect()
+    }
+
+    #[test]
+    fn polls_end_once_the_hint_is_given_or_needless() {
+        for (host, connections, polls) in
+            [("10.0.0.2", 0, 60), ("10.0.0.2", 1, 1), ("203.0.113.9", 0, 0), ("127.0.0.1", 0, 0)]
+        {
+            let mut watcher = Watcher::new(&at(host, 0));
+            let poll = || watcher.is_counting().then(|| watcher.poll(&at(host, connections)));
+            assert_eq!(std::iter::from_fn(poll).take(200).count(), polls, "{host}");
+        }
     }
 
     #[test]

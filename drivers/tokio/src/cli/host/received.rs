@@ -61,7 +61,8 @@ struct Income {
 
 impl Tracker {
     /// Takes over a finished search, and starts one for the members whose surplus has changed.
-    pub(super) fn follow(&mut self, client: &Client, scope: Scope, mut members: Surpluses) {
+    /// Returns whether another call must follow.
+    pub(super) fn follow(&mut self, client: &Client, scope: Scope, mut members: Surpluses) -> bool {
         if scope != self.scope {
             *self = Self { scope, ..Self::default() };
         }
@@ -71,10 +72,12 @@ impl Tracker {
         self.known.retain(|key, _| members.contains_key(key));
         members.retain(|key, now| self.known.get(key).is_none_or(|(before, _)| *before != *now));
         let is_due = self.searched_at.is_none_or(|at| at.elapsed() >= SEARCH_INTERVAL);
-        if is_due && self.search.is_empty() && !members.is_empty() {
+        let is_behind = !members.is_empty();
+        if is_due && self.search.is_empty() && is_behind {
             self.searched_at = Some(Instant::now());
             self.search.spawn(search(client.clone(), self.scope.clone(), members));
         }
+        is_behind || !self.search.is_empty()
     }
 
     /// Searches for all members and waits, because the night's figures are about to become final.
@@ -116,6 +119,12 @@ impl Reports {
             lines.push(format!("{name} has received {chips} {unit} tonight, from {origin}"));
         }
         lines
+    }
+
+    /// Whether a line about `game` is still held back.
+    pub(super) fn is_behind(&self, game: &GameView) -> bool {
+        let reported = |key| self.0.get(key).map_or(0, |(chips, _)| *chips);
+        game.tonight.players.iter().any(|row| reported(&row.player.peer) != row.received)
     }
 }
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 use bitcraps_host::api::{
     self, ApplicantView, Applications, ChangesView, ProposalView, StatusView, TrustView,
 };
+use bitcraps_host::runtime::Handle;
+use bitcraps_protocol::identity::Epoch;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
-use tokio::sync::oneshot;
-use tokio::time::sleep;
 
 use crate::cli::exit::Usage;
 use crate::cli::output::words::short;
@@ -20,7 +20,6 @@ use crate::cli::output::{Output, absence, aside, labels};
 /// A warning for both sides of an application, before it is confirmed.
 const FEW_VALIDATORS: &str = "with two or three validators, all must be online for play to continue, \
                               and none can be removed without its own approval";
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks that a node with these settings can validate.
 pub(crate) fn check_settings(config: &Settings) -> Result<(), Usage> {
@@ -49,8 +48,10 @@ pub(crate) async fn report(
     let is_full = !status.light;
     // The first pass finds an application that is not on the chain yet.
     let (mut printed, mut is_active) = (Vec::new(), is_full);
+    let mut has_applicants = false;
     loop {
-        if (is_active || is_full && has_applicants(running).await)
+        let before = trust_inputs(running.handle());
+        if (is_active || has_applicants)
             && let Ok(view) = client.changes().await
         {
             let application = view.application.as_ref();
@@ -65,17 +66,20 @@ pub(crate) async fn report(
             say(output, &sentences(trust));
         }
         shown = current;
-        sleep(POLL_INTERVAL).await;
+        let handle = running.handle().clone();
+        let news = running.handle().wait_for(move |node| {
+            let applicants =
+                node.is_some_and(|node| Applications::of(node).cards().next().is_some());
+            (is_active || applicants || trust_inputs(&handle) != before).then_some(applicants)
+        });
+        has_applicants = news.await;
     }
 }
 
-async fn has_applicants(running: &Running) -> bool {
-    let (sender, receiver) = oneshot::channel();
-    running.handle().query(move |node| {
-        // Fails only if the node is stopping.
-        let _ = sender.send(Applications::of(node).cards().next().is_some());
-    });
-    receiver.await.unwrap_or(false)
+/// Returns what [`trust`] depends on, without reading a file.
+fn trust_inputs(handle: &Handle) -> (Epoch, Option<TrustView>) {
+    let status = handle.status();
+    (status.epoch, api::status(&status).trust())
 }
 
 /// Lists the applications on which the validator `own` has yet to decide, each with its command.

@@ -29,6 +29,8 @@ pub(super) struct Announcer {
     is_requested: bool,
     /// Whether a notice about another subject has followed ours under the same tag.
     is_displaced: bool,
+    /// Whether a notice waits for an interval to pass, or for the chat's rate limit.
+    is_waiting: bool,
     /// The minimum interval before a changed notice.
     change_interval: Duration,
     repeat_interval: Duration,
@@ -45,6 +47,7 @@ impl Announcer {
             informed,
             is_requested: false,
             is_displaced: false,
+            is_waiting: false,
             change_interval: Duration::ZERO,
             repeat_interval: REPEAT_INTERVAL,
         }
@@ -89,6 +92,11 @@ impl Announcer {
         self.is_displaced
     }
 
+    /// Returns whether [`announce`](Self::announce) has held back a notice since the last call.
+    pub(super) fn take_waiting(&mut self) -> bool {
+        std::mem::take(&mut self.is_waiting)
+    }
+
     /// Posts `notice` if it is due, and returns whether it did. If the chat's rate limit refuses
     /// it, the next call tries again.
     pub(super) async fn announce(
@@ -107,6 +115,8 @@ impl Announcer {
         let may_change = self.notice == self.assumed || elapsed >= self.change_interval;
         let is_due = notice != self.notice && may_change || is_repeat_due && notice != self.assumed;
         if !is_due || !say(handle, table, notice).await {
+            let needs_repeat = self.is_displaced || self.informed != *audience || self.is_requested;
+            self.is_waiting = notice != self.notice || needs_repeat && notice != self.assumed;
             return false;
         }
         self.notice = notice.into();

@@ -2,6 +2,8 @@
 //! its actions, and stores and announces its state.
 
 mod announcer;
+mod notices;
+mod pace;
 pub(super) mod scene;
 mod scorer;
 pub(crate) mod stored;
@@ -9,20 +11,17 @@ mod terms;
 mod top_up;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
+use bitcraps_host::api::night::{NightPlan, Term};
 use bitcraps_host::api::{
     CauseCode, Code, GroupRenewal, NightRequest, NightSettings, NightState, OperationRequest,
     PendingNightRequest, RequestError,
 };
-use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chat::{LINES, Room};
-use bitcraps_protocol::event::Notice;
+use bitcraps_protocol::chat::LINES;
 use bitcraps_protocol::night::Record;
 use bitcraps_protocol::night::director::{
     Action, Director, Input, Lobby, MAX_BOTS, Presence, Scene, Settings,
@@ -32,31 +31,28 @@ use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use futures_util::{Stream, StreamExt as _};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
-use self::scene::{Bans, Reading};
+use self::pace::Pace;
+use self::scene::{Bans, Entries, Reading};
 use self::terms::{has_fair_limits, refusal, warn_of_terms};
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::game::plan::LOBBY;
 use super::night::{RETRIES, Rematch, close_unplayed, execute};
 use super::received::{Scope, Tracker};
-use super::standings;
 use super::unseat::remove_and_readmit;
+use super::{signal, standings};
 use crate::cli::dev::Humans;
 use crate::cli::exit::{cause, sentence};
 use crate::cli::output::aside;
 
-/// The interval between steps while nothing happens.
-const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// The delay after a block, so that a burst of blocks takes one step.
 const BLOCK_DELAY: Duration = Duration::from_millis(20);
-/// The maximum number of players' requests that wait. Later ones are dropped.
-const MAX_REQUESTS: usize = 64;
 /// The minimum intervals between changed notices. The chat takes one line in two seconds.
 const SCORES_INTERVAL: Duration = Duration::from_secs(3);
 const OFFLINE_INTERVAL: Duration = Duration::from_secs(6);
@@ -98,6 +94,10 @@ pub(super) struct Driver<'a> {
     /// Whether the host knows that the tournament goes on without most of its players.
     is_absence_told: bool,
     top_ups: TopUpGuard,
+    pace: Pace,
+    /// The game on the chain and in the API after the latest step.
+    entries: Option<Entries>,
+    state: Option<NightState>,
 }
 
 impl<'a> Driver<'a> {
@@ -169,6 +169,9 @@ impl<'a> Driver<'a> {
             is_lobby_logged: false,
             is_absence_told: false,
             top_ups: TopUpGuard::default(),
+            pace: Pace::new(Instant::now()),
+            entries: None,
+            state: None,
         };
         if driver.rematch.host.approve || driver.rematch.host.no_approve {
             driver.step(Input::ApprovalChosen).await?;
@@ -193,18 +196,25 @@ impl<'a> Driver<'a> {
         mut requests: impl Stream<Item = PendingNightRequest> + Unpin,
     ) -> std::convert::Infallible {
         let lines = Arc::new(AtomicUsize::new(0));
-        let (mut blocks, mut chat) = subscribe(self.running.handle(), lines.clone());
+        let handle = self.running.handle();
+        let mut chat = notices::requests(handle, lines.clone());
+        let mut blocks = signal::blocks(handle);
+        let mut activity = notices::activity(handle);
+        // A link may have changed since the first step.
+        self.pace.on_activity(Instant::now());
         loop {
             // Other nodes read the notices from the chat, which keeps only its latest lines.
             if lines.load(Ordering::Relaxed) >= LINES / 2 {
                 lines.store(0, Ordering::Relaxed);
                 self.announcers().for_each(Announcer::request);
             }
+            let tick_at = self.pace.deadline();
             let input = tokio::select! {
                 Some((table, input)) = chat.recv() => {
                     if table == self.table { input } else { Input::Tick }
                 }
                 Some(PendingNightRequest { request, reply }) = requests.next() => {
+                    self.pace.on_activity(Instant::now());
                     // A sender who has given up does not expect the request to take effect.
                     if !reply.is_canceled() {
                         let _ = reply.send(self.serve(request).await);
@@ -215,10 +225,19 @@ impl<'a> Driver<'a> {
                     sleep(BLOCK_DELAY).await;
                     Input::Tick
                 }
-                () = sleep(TICK_INTERVAL) => Input::Tick,
+                Some(()) = activity.recv() => {
+                    self.pace.on_activity(Instant::now());
+                    continue;
+                }
+                () = sleep_until(tick_at.unwrap_or_else(Instant::now)), if tick_at.is_some() => {
+                    Input::Tick
+                }
             };
-            // These inputs fail only if the node has stopped, which ends the program.
-            let _ = self.step(input).await;
+            // These inputs fail only if the node is overloaded, or has stopped.
+            if self.step(input).await.is_err() {
+                self.pace.on_activity(Instant::now());
+            }
+            self.pace.on_step(Instant::now());
         }
     }
 
@@ -304,7 +323,11 @@ impl<'a> Driver<'a> {
         self.store().await;
         scorer::publish(self.running.handle(), &self.director, &mut self.published);
         let state = self.state(&scene);
-        link.publish(state.clone());
+        if self.state.as_ref() != Some(&state) {
+            self.state = Some(state.clone());
+            link.publish(state.clone());
+            self.note_change();
+        }
         match (std::mem::replace(&mut self.is_lobby_logged, state.plan.lobby), state.plan.lobby) {
             (false, true) => tracing::info!("the night is {LOBBY}: `bitcraps game start`"),
             (true, false) => tracing::info!("the night has left the lobby"),
@@ -318,10 +341,30 @@ impl<'a> Driver<'a> {
         self.bots.send_if_modified(|bots| std::mem::replace(bots, wanted) != wanted);
         self.announce(&scene, &state).await;
         self.close_due_at.take_if(|_| !actions.contains(&Action::Close));
+        let is_waiting = self.is_waiting(&state.plan) || !actions.is_empty();
         for action in actions {
             self.perform(action).await;
         }
+        if is_waiting {
+            self.pace.on_activity(Instant::now());
+        }
         Ok(())
+    }
+
+    fn note_change(&mut self) {
+        self.pace.on_activity(Instant::now());
+        self.running.handle().note_game_change();
+    }
+
+    /// Whether a later step may have work although no event announces it.
+    fn is_waiting(&mut self, plan: &NightPlan) -> bool {
+        let notices = self.announcers().map(Announcer::take_waiting).filter(|waits| *waits).count();
+        let counts_down = plan.hold.is_some()
+            || plan.next_break.as_ref().is_some_and(|next| !next.players.is_empty());
+        let has_heartbeats = plan.tournament.is_some()
+            && !self.director.is_closed()
+            && scene::has_pages(self.running.handle());
+        notices > 0 || counts_down || has_heartbeats || self.has_storage_failed
     }
 
     fn warn_of_absence(&mut self, scene: &Scene) {
@@ -359,22 +402,28 @@ impl<'a> Driver<'a> {
 
     async fn read(&mut self) -> Option<Scene> {
         let handle = self.running.handle();
-        let Reading { mut scene, table, bans } = scene::read(handle, self.humans.bots()).await?;
+        let Reading { mut scene, table, bans, entries } =
+            scene::read(handle, self.humans.bots()).await?;
+        if self.entries.as_ref() != Some(&entries) {
+            self.entries = Some(entries);
+            self.note_change();
+        }
         self.table = table;
         scene.breaks_off = self.breaks_off;
         let in_tournament = scene.table.is_some() && self.director.tournament().is_some();
         let linked = scene::linked(handle, in_tournament);
         scene.offline =
             self.presence.update(&scene, &linked, Time::ZERO + self.started_at.elapsed());
-        scorer::recover(handle, &self.client, &mut self.director, &scene).await;
-        scorer::catch_up(&self.client, &mut self.director, &scene).await;
+        let mut is_behind =
+            !scorer::recover(handle, &self.client, &mut self.director, &scene).await;
+        is_behind |= !scorer::catch_up(&self.client, &mut self.director, &scene).await;
         let host = self.running.address().peer.to_string();
         let players = scene.members.iter().filter(|(key, _)| **key != host);
         let surpluses = players.map(|(key, member)| (key.clone(), member.surplus())).collect();
         let scope = Scope { host, table, started_ms: scene.started_ms };
         if let Some(bans) = bans {
             self.bans = bans;
-            self.received.follow(&self.client, scope, surpluses);
+            is_behind |= self.received.follow(&self.client, scope, surpluses);
         } else if !self.director.is_closed() {
             self.received.finish(&self.client, scope, surpluses).await;
             // A win and a loss between two steps leave no trace in the standings.
@@ -388,6 +437,9 @@ impl<'a> Driver<'a> {
         }
         for (key, member) in &mut scene.members {
             member.received = self.received.received(key);
+        }
+        if is_behind {
+            self.pace.on_activity(Instant::now());
         }
         Some(scene)
     }
@@ -529,31 +581,4 @@ impl<'a> Driver<'a> {
             self.running.night().take_pause(table);
         }
     }
-}
-
-/// Returns a signal for new blocks, and the players' requests with their tables. Counts the chat's
-/// `lines`.
-fn subscribe(
-    handle: &Handle,
-    lines: Arc<AtomicUsize>,
-) -> (mpsc::Receiver<()>, mpsc::Receiver<(u32, Input)>) {
-    let (block, blocks) = mpsc::channel(1);
-    let (request, requests) = mpsc::channel(MAX_REQUESTS);
-    handle.subscribe(move |notice| {
-        if let Notice::Finalized { .. } = notice {
-            // One signal stands for any number of blocks.
-            let _ = block.try_send(());
-        } else if let Notice::Said { room: Room::Table(table), line } = notice {
-            lines.fetch_add(1, Ordering::Relaxed);
-            let text = line.words.trim();
-            let player = || line.from.to_string();
-            if text.eq_ignore_ascii_case(BREAK) {
-                let _ = request.try_send((table.0, Input::BreakRequested(player())));
-            } else if text.eq_ignore_ascii_case(BACK) {
-                let _ = request.try_send((table.0, Input::PlayRequested(player())));
-            }
-        }
-        if block.is_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    });
-    (blocks, requests)
 }

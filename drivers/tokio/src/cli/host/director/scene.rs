@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chain::State;
+use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::{State, TableEntry};
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::{Linked, Scene};
@@ -23,7 +24,11 @@ pub(super) struct Reading {
     pub(super) table: u32,
     /// `None` once the table has closed.
     pub(super) bans: Option<Bans>,
+    pub(super) entries: Entries,
 }
+
+/// A game and its open table on the chain. An empty block can change them too.
+pub(super) type Entries = (Game, Option<TableEntry>);
 
 /// Returns `None` if the node has stopped or has no game.
 pub(super) async fn read(handle: &Handle, bots: BTreeSet<String>) -> Option<Reading> {
@@ -55,11 +60,19 @@ pub(super) fn linked(handle: &Handle, in_tournament: bool) -> Linked {
     handle.status().peers.iter().map(|it| (it.peer.to_string(), age(it.link))).collect()
 }
 
+/// Whether any link is a page's, whose heartbeats can stop without a notice.
+pub(super) fn has_pages(handle: &Handle) -> bool {
+    let links = handle.links();
+    handle.status().peers.iter().any(|peer| links.is_page(peer.link, peer.transport))
+}
+
 fn of_state(state: &State, time: BlockTime, host: PeerId) -> Option<Reading> {
-    let id = state.game(&host)?.table;
+    let game = state.game(&host)?;
+    let id = game.table;
     let keys =
         |players: &[Player]| players.iter().map(|player| PeerId(player.0).to_string()).collect();
     let table = state.table(id).map(|entry| &entry.table);
     let bans = table.map(|it| Bans { removed: keys(it.removed()), muted: keys(it.muted()) });
-    Some(Reading { scene: Scene::of(state, time, host)?, table: id.0, bans })
+    let entries = (game.clone(), state.table(id).cloned());
+    Some(Reading { scene: Scene::of(state, time, host)?, table: id.0, bans, entries })
 }

@@ -15,8 +15,8 @@ use crate::cli::output::aside;
 /// The node cannot supply a receipt yet. The next step tries again.
 struct Busy;
 
-/// Scores the rolls that the director wants, as far as the node can supply them.
-pub(super) async fn catch_up(client: &Client, director: &mut Director, scene: &Scene) {
+/// Scores the rolls that the director wants. Returns whether the node has supplied them all.
+pub(super) async fn catch_up(client: &Client, director: &mut Director, scene: &Scene) -> bool {
     while let Some((table, round)) = director.wanted_roll(scene) {
         match fetch(client, table, round).await {
             Ok(Some(roll)) => director.add_roll(scene, &roll),
@@ -24,26 +24,31 @@ pub(super) async fn catch_up(client: &Client, director: &mut Director, scene: &S
                 "warning: roll {round} does not count for the tournament: this node lacks its block"
             )),
             Ok(None) => {}
-            Err(Busy) => return,
+            Err(Busy) => return false,
         }
     }
+    true
 }
 
-/// Gives the director what the node's records of tonight have, and a restore has lost.
+/// Gives the director what the node's records of tonight have, and a restore has lost. Returns
+/// whether the node has supplied the rolls for that.
 pub(super) async fn recover(
     handle: &Handle,
     client: &Client,
     director: &mut Director,
     scene: &Scene,
-) {
+) -> bool {
     let night = NightId { host: handle.status().peer, started: BlockTime(scene.started_ms) };
     let (reply, held) = oneshot::channel();
     handle.query(move |node| drop(reply.send(node.night_records(night).cloned())));
-    let Ok(Some(dossier)) = held.await else { return };
+    let Ok(Some(dossier)) = held.await else { return true };
+    let mut is_complete = true;
     for single in dossier.parts() {
-        if director.hear(scene, single.latest())
-            && let Ok(audit) = audit(client, single, scene).await
-        {
+        if director.hear(scene, single.latest()) {
+            let Ok(audit) = audit(client, single, scene).await else {
+                is_complete = false;
+                continue;
+            };
             let before = director.tournament().cloned();
             director.recover_from(scene, &audit);
             if director.tournament() != before.as_ref() {
@@ -51,6 +56,7 @@ pub(super) async fn recover(
             }
         }
     }
+    is_complete
 }
 
 /// Signs the director's records that are not in `published`, and sends them to the guests.
