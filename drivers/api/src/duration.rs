@@ -1,7 +1,8 @@
 //! The grammar of durations, for the settings and options of a node and of the simulator.
 //!
-//! A duration is one or more decimal numbers, each with a unit: `500ms`, `1.5s`, `1h30m`, `7 d`. Case
-//! and spaces are ignored. The reader decides what a number without a unit means, and the range.
+//! A duration is one or more decimal numbers, each with a unit: `500ms`, `1.5s`, `1h30m`, `7 d`.
+//! Spaces are ignored. The reader decides the range, what a number without a unit means, and whether
+//! to lowercase the text first.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,7 +12,7 @@ const SECOND: u64 = 1_000_000;
 
 /// Parses a duration of whole microseconds. Only `0` needs no unit.
 pub fn parse(text: &str) -> Option<Duration> {
-    let compact = text.split_whitespace().collect::<String>().to_lowercase();
+    let compact: String = text.split_whitespace().collect();
     if compact == "0" {
         return Some(Duration::ZERO);
     }
@@ -68,7 +69,7 @@ mod tests {
             ("90", 90),
             (" +90 ", 90),
             ("1m30s", 90),
-            ("1.5 Min", 90),
+            ("1.5 min", 90),
             ("+7 d", 604_800),
             ("2000ms", 2),
             ("0s", 0),
@@ -76,7 +77,9 @@ mod tests {
         ] {
             assert_eq!(seconds(text), Some(expected), "{text}");
         }
-        for text in ["", "1.000", "1 0", "1h30", "1s500ms", "-1s", "1w", "18446744073709551615m"] {
+        for text in
+            ["", "1.000", "1 0", "1h30", "1s500ms", "-1s", "1w", "1M", "18446744073709551615m"]
+        {
             assert_eq!(seconds(text), None, "{text}");
         }
         assert_eq!(parse("1s500ms"), Some(Duration::from_millis(1500)));

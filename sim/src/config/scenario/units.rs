@@ -30,7 +30,8 @@ impl Amount {
 
 /// Parses a time such as `500ms`, `1.5s`, `10m`, `2h` or `1h30m`.
 pub fn duration(text: &str) -> anyhow::Result<Duration> {
-    let time = duration::parse(text).filter(|time| u64::try_from(time.as_micros()).is_ok());
+    let time =
+        duration::parse(&compact(text)).filter(|time| u64::try_from(time.as_micros()).is_ok());
     time.with_context(|| {
         format!("{:?} is not a time: write it as 500ms, 1.5s, 10m or 2h", text.trim())
     })
