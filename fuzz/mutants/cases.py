@@ -58,6 +58,16 @@ class Runner:
         listed = subprocess.check_output([str(self.tests), "--list", "--format=terse", *options], text=True)
         return {line.removesuffix(": test") for line in listed.splitlines()}
 
+    def blame(self, case: Case, mutant: int) -> str | None:
+        """Returns a case's failure if the mutant causes it: the case fails, passes without it, and fails again."""
+        if not self.run(case, mutant).failure:
+            return None
+        if self.run(case, NONE).failure:
+            # The first failure may have damaged the worker.
+            self.restart()
+            return None
+        return self.run(case, mutant).failure
+
     def run(self, case: Case, mutant: int) -> Outcome:
         """Runs a case. The empty input stands for its target's preparation, so it runs in a new process."""
         if case.target == TESTS:

@@ -39,7 +39,7 @@ const BOOKKEEPING: [&str; 14] = [
 ];
 
 /// The further fields that these kinds of message may change.
-const EXCEPTIONS: [(&[&str], &[&str]); 8] = [
+const EXCEPTIONS: [(&[&str], &[&str]); 9] = [
     // A vote from its author's own link shows activity, and is verified only when it is needed.
     (
         &["Notarize", "Nullify", "Finalize", "FinalizeWithShare"],
@@ -61,6 +61,8 @@ const EXCEPTIONS: [(&[&str], &[&str]); 8] = [
         &["Night"],
         &["nights.links", "sync.nights.links", "outbox.peers.capabilities", "sync.capabilities"],
     ),
+    // Any part in response to the probe for capabilities shows an older release.
+    (&["Part"], &["outbox.peers.capabilities", "sync.capabilities"]),
     // A light node asks or subscribes again.
     (
         &["Headers", "Entry", "Leaves"],
@@ -103,8 +105,13 @@ impl Net {
         if message.sealed.is_some() && own.is_some() && own != version(&self.hosts[node]) {
             return None;
         }
+        // After a restore, a node drops blocks that are not connected, because they may be of another branch.
+        if self.watch.has_branches && message.kind() == "Decided" {
+            return None;
+        }
+        let final_view = self.hosts[node].node().map(|full| full.header().view);
         let tip = self.hosts[node].light().and_then(|light| light.follower().tip());
-        let why = self.validity.needed_parts(&message.content, tip).err()?;
+        let why = self.validity.needed_parts(&message.content, tip, final_view).err()?;
         if self.plan.offloads {
             self.finish_work(node);
         }

@@ -173,7 +173,8 @@ impl Validity {
     /// Returns the last header.
     pub(super) fn header_chain(&self, chain: &HeaderChain) -> Result<Header, Illegal> {
         let last = last_of(&chain.headers)?;
-        if self.held != Some(last) {
+        let may_be_held = Some(last.height) <= self.held_up_to && self.base(&last).is_ok();
+        if self.held != Some(last) && !may_be_held {
             self.finalized(&last, &chain.finalization)?;
         }
         Ok(last)

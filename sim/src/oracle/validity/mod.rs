@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::DiceKey;
-use bitcraps_protocol::block::{BlockHash, Header, ValidatorIndex};
+use bitcraps_protocol::block::{BlockHash, Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::{Body, Genesis, PartAnswer, State, StateKey, TransactionId};
 use bitcraps_protocol::consensus::{Certificate, Decided, Notarization, Vote};
 use bitcraps_protocol::identity::{Epoch, PeerId};
@@ -51,6 +51,8 @@ pub(crate) struct Validity {
     subscribed: BTreeSet<StateKey>,
     /// A header that needs no finalization at the end of a chain.
     held: Option<Header>,
+    /// The height up to which it may hold any final header.
+    held_up_to: Option<Height>,
 }
 
 #[derive(Debug)]
@@ -72,6 +74,7 @@ impl Validity {
             blocks: BTreeMap::new(),
             subscribed: BTreeSet::new(),
             held: None,
+            held_up_to: None,
         }
     }
 

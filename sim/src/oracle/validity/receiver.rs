@@ -1,7 +1,7 @@
 //! The parts of a message that its receiver may rightly leave unverified, while it uses the rest.
 
 use bitcraps_protocol::beacon::CoinShare;
-use bitcraps_protocol::block::Header;
+use bitcraps_protocol::block::{Header, View};
 use bitcraps_protocol::chain::StateEntry;
 use bitcraps_protocol::consensus::{Decided, Message, Vote};
 use bitcraps_protocol::light::{Found, PushMessage, Response};
@@ -12,8 +12,14 @@ use bitcraps_protocol::wire::List;
 use super::{Validity, Verdict, any};
 
 impl Validity {
-    /// Checks the parts of a message on which its receiver acts. `tip` is a light node's.
-    pub(crate) fn needed_parts(&self, content: &Content, tip: Option<&Header>) -> Verdict {
+    /// Checks the parts of a message on which its receiver acts. `tip` is a light node's, and
+    /// `final_view` a full node's.
+    pub(crate) fn needed_parts(
+        &self,
+        content: &Content,
+        tip: Option<&Header>,
+        final_view: Option<View>,
+    ) -> Verdict {
         let Err(error) = self.message(content) else { return Ok(()) };
         // A finalize vote and its share count separately.
         let either = |epoch, vote: &Vote, key, share: &CoinShare| {
@@ -22,8 +28,11 @@ impl Validity {
         // A light node does not verify the finalization of its newest header again.
         let holder = || Self { held: tip.copied(), ..self.clone() };
         // A node skips the final blocks that it has, and those after the end of its epoch.
-        let any_block =
-            |blocks: &[Decided]| any(blocks.iter().map(|block| self.decided(block)), error);
+        let new_block = |decided: &Decided| {
+            let is_old = Some(decided.block.header.view) <= final_view;
+            if is_old { Ok(()) } else { self.decided(decided) }
+        };
+        let any_block = |blocks: &[Decided]| any(blocks.iter().map(new_block), error);
         if let Content::Packet(packet) = content {
             match packet.clone().into_agreement() {
                 Ok((epoch, Agreement::Finalize { vote, key, share })) => {
@@ -44,19 +53,31 @@ impl Validity {
                     _ => holder().message(content),
                 }
             }
-            // So does a receipt, if the headers with it are of a later epoch.
+            // A receipt of an unknown epoch is put aside, after the headers with it have been used.
+            (
+                Content::Packet(Packet::Light(Response { found: Found::Receipt(receipt), .. })),
+                _,
+            ) if receipt.header.epoch > tip.map(|tip| tip.epoch).unwrap_or_default() => Ok(()),
+            // Any other receipt proves itself, if the headers with it are of a later epoch.
             (
                 Content::Packet(Packet::Light(
                     response @ Response { found: Found::Receipt(_), .. },
                 )),
                 _,
             ) => self.response(&Response { trail: None, ..response.clone() }),
-            // It skips a pushed receipt whose validators it does not know yet.
+            // It skips a pushed receipt whose validators it does not know yet, or whose roll
+            // another peer may have pushed already.
             (Content::Push(PushMessage::Push(push)), Some(tip)) => {
                 let (mut push, mut receipts) = (push.clone(), push.receipts.to_vec());
-                receipts.retain(|receipt| receipt.header.epoch <= tip.epoch);
+                receipts.retain(|receipt| {
+                    receipt.header.epoch <= tip.epoch && receipt.header.height > tip.height
+                });
                 push.receipts = List::new(receipts).expect("there are no more than before");
                 holder().push(&push)
+            }
+            // It compares the last header of a page of leaves with its own, if it has that.
+            (Content::Extension(_), Some(tip)) => {
+                Self { held_up_to: Some(tip.height), ..holder() }.message(content)
             }
             (_, Some(_)) => holder().message(content),
             (_, None) => Err(error),
