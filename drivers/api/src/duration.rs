@@ -34,6 +34,13 @@ pub fn parse(text: &str) -> Option<Duration> {
 
 /// Parses whole seconds: a duration, or an integer without a unit.
 pub fn seconds(text: &str) -> Option<u64> {
+    // Otherwise `1 30m` would be 130 minutes.
+    let mut neighbours = text.split_whitespace().zip(text.split_whitespace().skip(1));
+    if neighbours.any(|(left, right)| {
+        left.ends_with(char::is_numeric) && right.starts_with(char::is_numeric)
+    }) {
+        return None;
+    }
     let duration = text.trim().parse().map(Duration::from_secs).ok().or_else(|| parse(text))?;
     (duration.subsec_nanos() == 0).then_some(duration.as_secs())
 }
@@ -77,9 +84,18 @@ mod tests {
         ] {
             assert_eq!(seconds(text), Some(expected), "{text}");
         }
-        for text in
-            ["", "1.000", "1 0", "1h30", "1s500ms", "-1s", "1w", "1M", "18446744073709551615m"]
-        {
+        for text in [
+            "",
+            "1.000",
+            "1 0",
+            "1 30m",
+            "1h30",
+            "1s500ms",
+            "-1s",
+            "1w",
+            "1M",
+            "18446744073709551615m",
+        ] {
             assert_eq!(seconds(text), None, "{text}");
         }
         assert_eq!(parse("1s500ms"), Some(Duration::from_millis(1500)));

@@ -111,6 +111,10 @@ pub(super) async fn recall(
     id: TransactionId,
 ) -> Result<(), RequestError> {
     let Some(history) = handle.history() else { return Ok(()) };
+    // An outage may last until an operator acts, and a client would retry for as long.
+    if history.outage().is_some() {
+        return Ok(());
+    }
     let needed = tip(handle).await?;
     history.catch_up(needed.0).await;
     if let Some((height, table)) = locate(handle, id, needed).await?

@@ -86,6 +86,16 @@ async fn host_with_two_guests_sleeps_and_reports_a_key_request_and_a_lost_guest_
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn host_without_a_page_sleeps() {
+    let (directory, listen) = (tempfile::tempdir().unwrap(), free_place());
+    let hosting = ["host", "--listen", &listen, "--web", "off", "--no-qr"];
+    let host = Terminal::start(directory.path(), "host", &hosting);
+    host.prints("ticket").await;
+    falls_asleep(&host).await;
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn host_sleeps_until_the_machine_gets_an_address() {
     const CABLE: &str = "ip link add wlan0 up type veth peer name router; ip link set router up";
     let isolated = |script: &str| {

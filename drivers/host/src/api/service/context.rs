@@ -53,8 +53,13 @@ impl<'a> Context<'a> {
         plugin: Option<&str>,
         request: &impl Serialize,
     ) -> Option<KeyedRequest> {
-        self.is_key_used.store(true, Ordering::Relaxed);
+        self.note_key_used();
         Some(self.key?.of(plugin, request).reporting_to(self.is_replay.clone()))
+    }
+
+    /// Prevents the warning that a retry would repeat the request.
+    pub(super) fn note_key_used(&self) {
+        self.is_key_used.store(true, Ordering::Relaxed);
     }
 
     pub(super) fn has_unused_key(&self) -> bool {

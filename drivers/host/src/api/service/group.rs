@@ -41,6 +41,9 @@ impl Service {
         if renews {
             self.renew(request, context, game.as_ref(), table, timeout).await?;
             game = ask::query(&self.handle, read).await?;
+        } else {
+            // Showing the link is safe to repeat, and may be the retry of the request that created it.
+            context.note_key_used();
         }
         let current = game.and_then(|game| game.invitation);
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());

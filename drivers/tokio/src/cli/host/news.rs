@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{GameView, PersonView, bank_name};
+use bitcraps_host::api::{CauseCode, GameView, PersonView, bank_name};
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::event::Notice;
+use bitcraps_tokio::api_client::ClientError;
 use futures_util::StreamExt as _;
 use serde_json::json;
 use tokio::time::sleep;
@@ -60,11 +61,19 @@ pub(super) async fn report(
             let mut lines = changes(before.as_ref(), &game);
             lines.extend(received.news(&session.client, &game).await);
             lines.extend(full);
-            if let Ok(copies) = session.client.key_copies().await {
+            let waiting = match session.client.key_copies().await {
+                Ok(copies) => Some(copies.waiting),
+                // Only pages ask for keys.
+                Err(ClientError::Refused(error)) if error.cause.is(CauseCode::NO_PAGE) => {
+                    Some(Vec::new())
+                }
+                Err(_) => None,
+            };
+            if let Some(waiting) = waiting {
                 // Nothing announces that a request has expired.
                 is_up_to_date =
-                    copies.waiting.is_empty() && unnamed.0.is_empty() && !received.is_behind(&game);
-                lines.extend(asking.news(copies.waiting, Instant::now()));
+                    waiting.is_empty() && unnamed.0.is_empty() && !received.is_behind(&game);
+                lines.extend(asking.news(waiting, Instant::now()));
             }
             if !lines.is_empty() {
                 session.output.answer(&json!({ "news": lines }), || lines.join("\n"))?;
