@@ -182,6 +182,7 @@ impl Program {
             link,
             take_back: mode == RestoreMode::TakeBack,
             set_aside: mode == RestoreMode::SetAside,
+            dry_run: false,
         };
         let keypair = identity(guide)?;
         self.interrupt();
@@ -287,10 +288,10 @@ impl Program {
         let plan = Restore::plan(data_dir.directory(), basis, &keypair, replace)?;
         let restorer = Restorer::new(data_dir, Some(target), self.now);
         self.interrupt();
-        restorer.restore_secrets(genesis, &keypair, basis)?;
+        restorer.restore_secrets(genesis, &keypair, None, Some(basis), false)?;
         data_dir.adopt(genesis)?;
         plan.run()?;
-        restorer.mark_game(genesis, &keypair)?;
+        restorer.mark_game(genesis, named.origin)?;
         let notice = guide.after_replacement(&keypair, target)?;
         Ok(with_warnings(&notice.warnings, notice.message()))
     }
