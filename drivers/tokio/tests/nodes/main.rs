@@ -100,6 +100,5 @@ mod wait;
 mod walkthrough;
 mod web;
 mod words;
-mod year;
 
 use bitcraps_protocol::testing::sampling;

@@ -1,7 +1,6 @@
 //! `backup …`: creates, lists, verifies, restores and prunes backups.
 
 mod attachment;
-mod damage;
 
 use std::path::Path;
 
@@ -29,9 +28,6 @@ use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
 use crate::cli::host::{advice, rescue};
 use crate::cli::output::{Output, aside, grouped};
-
-/// The number of backups that are read at once. A bucket has hundreds.
-const CONCURRENT_READS: usize = 16;
 
 #[derive(Debug, Serialize)]
 struct View {
@@ -70,9 +66,6 @@ struct VerifiedView {
     /// The directory to which that journal is moved.
     aside: Option<String>,
     attachment: AttachmentView,
-    /// The other files that are damaged or unreadable. Only `verify` without a name looks for them.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    damaged: Option<Vec<String>>,
 }
 
 pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow::Result<()> {
@@ -92,8 +85,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            let damaged = name.is_none().then(|| damage::report(&*target, &intact.chain, &keypair));
-            print_verified(&intact, (&*target, &keypair), None, false, damaged.transpose()?, output)
+            print_verified(&intact, (&*target, &keypair), None, false, output)
         }
         Command::Restore { target, name, replace, dry_run } => {
             let target = target_of(config, &target)?;
@@ -116,7 +108,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
                 if !dry_run {
                     plan.run()?;
                 }
-                print_verified(&intact, (&*target, &keypair), Some(&plan), !dry_run, None, output)
+                print_verified(&intact, (&*target, &keypair), Some(&plan), !dry_run, output)
             })
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
@@ -165,23 +157,13 @@ fn list(data_dir: &DataDir, target: &dyn Target, output: Output) -> anyhow::Resu
     if backups.is_empty() && unreadable.is_empty() {
         aside(&format!("there are no backups in {}", describe(target)));
     }
-    let attachments = read_each(&backups, |backup| AttachmentView::read(target, backup, keypair));
+    let attachments = AttachmentView::read_all(target, &backups, keypair);
     let view = |(backup, attachment)| View { attachment: Some(attachment), ..View::of(backup) };
     let views: Vec<View> = backups.iter().zip(attachments).map(view).collect();
     if output.json || !views.is_empty() {
         output.answer(&views, || views.iter().map(|view| view.words() + "\n").collect())?;
     }
     all_readable(&unreadable)
-}
-
-/// Returns the results of `read` for each of `backups`, in order.
-fn read_each<T: Send>(backups: &[Backup], read: impl Fn(&Backup) -> T + Sync) -> Vec<T> {
-    let read_share = &|share: &[Backup]| share.iter().map(&read).collect::<Vec<_>>();
-    std::thread::scope(|scope| {
-        let shares = backups.chunks(backups.len().div_ceil(CONCURRENT_READS).max(1));
-        let threads: Vec<_> = shares.map(|share| scope.spawn(move || read_share(share))).collect();
-        threads.into_iter().flat_map(|thread| thread.join().expect("errors are returned")).collect()
-    })
 }
 
 /// Names a target in which nothing was found, and says so if it is a missing directory.
@@ -310,15 +292,15 @@ pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     loaded.ok_or_else(|| Usage(advice::guide(data_dir).missing_identity().to_string()).into())
 }
 
-/// Returns the name or path of the file that `error` concerns.
-fn file_of(error: &BackupError) -> Option<&str> {
+/// Whether `error` concerns the backup `name`.
+fn is_about(error: &BackupError, name: &str) -> bool {
     match error {
         BackupError::NotBackup { name: file }
         | BackupError::Foreign { name: file, .. }
         | BackupError::Damaged { name: file, .. }
         | BackupError::Missing { name: file, .. }
-        | BackupError::Io { place: file, .. } => Some(file),
-        BackupError::Journal(_) | BackupError::Exists { .. } => None,
+        | BackupError::Io { place: file, .. } => file.contains(name),
+        BackupError::Journal(_) | BackupError::Exists { .. } => false,
     }
 }
 
@@ -338,11 +320,7 @@ fn select(
     // Without a genesis, the key's most recent backup determines the network.
     let Some(found) = wanted.max_by_key(|backup| Some(backup.origin.network) == network).cloned()
     else {
-        if let Some(name) = name {
-            listing
-                .unreadable
-                .retain(|error| file_of(error).is_some_and(|file| file.contains(name)));
-        }
+        listing.unreadable.retain(|error| name.is_none_or(|name| is_about(error, name)));
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
         let missing = Usage(format!("there is no backup {name} in {}", describe(target)));
         return Err(listing.unreadable.pop().map_or(missing.into(), Into::into));
@@ -381,7 +359,6 @@ fn print_verified(
     (target, keypair): (&dyn Target, &Keypair),
     plan: Option<&Restore<'_>>,
     restored: bool,
-    damaged: Option<Vec<String>>,
     output: Output,
 ) -> anyhow::Result<()> {
     let last = chain.last().expect("a verified chain has a backup");
@@ -392,7 +369,6 @@ fn print_verified(
     }
     let view = VerifiedView {
         attachment,
-        damaged,
         backup: last.name.clone(),
         files: chain.len(),
         height: verified.height.0,

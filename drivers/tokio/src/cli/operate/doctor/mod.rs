@@ -2,7 +2,6 @@
 
 mod address;
 mod bluetooth;
-mod forecast;
 mod gateways;
 mod machine;
 mod running;
