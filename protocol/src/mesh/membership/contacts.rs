@@ -207,10 +207,7 @@ impl Membership {
                 continue;
             }
             if self.is_client {
-                let Some(reporter) = self.neighbours.get(&from).map(|neighbour| neighbour.peer)
-                else {
-                    return;
-                };
+                let Some(reporter) = self.neighbours.get(&from).map(|it| it.peer) else { return };
                 self.look_around(now);
                 let is_linked = |peer| self.linked.contains_key(&peer);
                 let contact = Contact { peer, endpoint };
