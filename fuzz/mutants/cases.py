@@ -14,8 +14,10 @@ from tree import TREE
 
 # In place of a target's name.
 TESTS = "tests"
-# Longer than any case takes that does not hang, also on a busy machine.
+# Longer than any input takes that does not hang, also on a busy machine.
 TIMEOUT_SECONDS = 120
+# The same for a quick test, which runs unoptimised.
+TEST_CPU_SECONDS = 20
 MEMORY_BYTES = 4 << 30
 # The mutant that changes nothing.
 NONE = 0
@@ -123,7 +125,7 @@ class Runner:
             # A property test would otherwise shrink its failure, and store it for later runs.
             settings |= {"PROPTEST_RNG_SEED": "1", "PROPTEST_MAX_SHRINK_ITERS": "0"}
             settings |= {"PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1", "RUST_BACKTRACE": "0"}
-            limits = f"ulimit -t {TIMEOUT_SECONDS} -v {MEMORY_BYTES >> 10}"
+            limits = f"ulimit -t {TEST_CPU_SECONDS} -v {MEMORY_BYTES >> 10}"
             command = ["bash", "-c", f'{limits} && exec "$0" --exact "$1"', str(self.tests), name]
             test = subprocess.Popen(command, cwd=TREE / "protocol", env=os.environ | settings, stdout=output, stderr=output)
             _, test.returncode, usage = os.wait4(test.pid, 0)

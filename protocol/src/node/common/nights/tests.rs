@@ -215,3 +215,13 @@ fn a_response_with_the_records_of_another_night_is_refused() {
     assert_eq!(nights.on_records(LINK, answer), Err(SignatureError));
     assert_eq!(nights.dossier(night(0, 6)), None);
 }
+
+#[test]
+fn a_response_with_a_forged_record_is_refused() {
+    let mut nights = Nights::new(NETWORK, peer(9));
+    nights.follow(night(0, 5), true);
+    let dossier = Some(Box::new(signed(1, record(night(0, 5), 1))));
+    let answer = NightMessage::Answer { night: night(0, 5), held: None, dossier, nights: None };
+    assert_eq!(nights.on_records(LINK, answer), Err(SignatureError));
+    assert_eq!(nights.dossier(night(0, 5)), None);
+}
