@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use bytes::Bytes;
 use proptest::prelude::*;
 
+use super::record::plain_frame;
 use super::*;
 use crate::identity::{Keypair, ProofOfWork};
 use crate::rng::Rng;
@@ -332,7 +333,7 @@ fn handshake_rejects_too_little_work() {
 #[test]
 fn an_encrypted_session_refuses_a_plaintext_frame() {
     let (_, mut right) = pair(MTU, LinkKind::Stream);
-    assert_eq!(right.handle(&record::plain_frame(b"forged")), Err(Fault::Decryption));
+    assert_eq!(right.handle(&plain_frame(b"forged")), Err(Fault::Decryption));
 }
 
 #[test]
@@ -343,7 +344,7 @@ fn a_shared_frame_is_refused_between_the_fragments_of_a_message() {
     let second = reply(&right.handle(&first).unwrap());
     right.handle(&reply(&left.handle(&second).unwrap())).unwrap();
 
-    let shared = record::plain_frame(b"shared");
+    let shared = plain_frame(b"shared");
     assert_eq!(right.handle(&shared), Ok(vec![message(b"shared")]));
     let fragments = left.seal(&[5; 400]).unwrap();
     assert_eq!(right.handle(&fragments[0]), Ok(vec![]));

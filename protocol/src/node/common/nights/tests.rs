@@ -225,3 +225,19 @@ fn a_response_with_a_forged_record_is_refused() {
     assert_eq!(nights.on_records(LINK, answer), Err(SignatureError));
     assert_eq!(nights.dossier(night(0, 5)), None);
 }
+
+#[test]
+fn light_node_closes_the_link_of_a_forged_record() {
+    let (mut net, night) = line();
+    net.start_light(3, [3; 32]);
+    net.run_for(SECOND);
+    publish(&mut net, record(night, 1));
+    follow(&mut net, 3, night);
+    let forged = Dossier::new(record(night, 2).sign(&keypair(2), net.genesis.network()));
+    let (link, message) = (net.hosts[2].links[&3], Extension::Night(update(forged)).encode());
+    net.closes = Some((3, CloseReason::Fault(Fault::BadSignature)));
+    net.node_mut(2).send(link, Lane::Sync, true, message);
+    net.deliver(2, Event::Tick);
+    net.wait_until(MINUTE, |net| net.closes.is_none());
+    assert_eq!(revision(net.light(3).night_records(night)), Some(1));
+}
