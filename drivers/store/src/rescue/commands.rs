@@ -65,11 +65,11 @@ impl Guide<'_> {
     /// Fails if `start` would abandon blocks that can be restored, or make a private game public.
     /// Returns its warnings, and changes nothing.
     pub fn check_start(&self, keypair: &Keypair, start: Start) -> Result<Vec<Message>, Refusal> {
-        let advice = self.restorer().advise(Key::Open(keypair))?;
+        let advice = self.advise(Key::Open(keypair))?;
         let mut warnings = self.findings(&advice);
         let text = self.notice(&advice, None).message();
         let refusal =
-            || warnings.iter().fold(text.clone(), |all, it| all.and(it.clone().into_warning()));
+            || warnings.iter().fold(text.clone(), |all, next| all.and(next.clone().into_warning()));
         match advice.problem {
             Some(Problem::NoGenesis | Problem::NoNetwork | Problem::NotRestored)
                 if !start.hosts =>
@@ -108,7 +108,7 @@ impl Guide<'_> {
             return Ok(warnings);
         }
         warnings.extend(self.backup.and_then(|target| self.remember(target)));
-        let skipped = remembered(data_dir).filter(|_| !self.names_backup());
+        let skipped = if self.names_backup() { None } else { remembered(data_dir) };
         if let Err(error) = markers::set(data_dir, markers::SKIPPED, skipped.is_some()) {
             warnings.push(format!("cannot write to {}: {error}", self.home()).into());
         }
@@ -170,7 +170,7 @@ impl Guide<'_> {
             Refusal::Usage(Message::from(cause).and(steps))
         };
         let is_same = own.address.peer == keypair.peer();
-        if let Some(shell) = self.sibling_with(keypair.peer()).filter(|_| !is_same) {
+        if !is_same && let Some(shell) = self.sibling_with(keypair.peer()) {
             return Err(refusal(
                 "another key",
                 shell.step(Purpose::UseImportedKey, Command::Status),

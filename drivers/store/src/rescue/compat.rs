@@ -9,11 +9,13 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
 
-use super::{ACCEPTED, Plan, Problem, Source, highest_block, is_loss_accepted};
+use super::blocks::{self, Source};
+use super::execute::accept_loss;
+use super::facts::Journal;
+use super::{Effect, Problem, is_loss_accepted};
 use crate::backup::{self, BackupError, Catalog, Directory, Records, Target, Unusable};
 use crate::data_dir::DataDir;
-use crate::files;
-use crate::journal::{self, Aside, JournalError, Origin};
+use crate::journal::{self, JournalError, Origin};
 
 /// A reason not to start a game from its journal.
 #[deprecated(since = "0.5.0", note = "it checks only the journal; run `bitcraps doctor`")]
@@ -37,21 +39,15 @@ impl Trouble {
         genesis: &Genesis,
         origin: Origin,
     ) -> Result<Option<Self>, JournalError> {
-        let problem = Problem::of_journal(data_dir, genesis, origin)?;
-        if problem == Some(Problem::Damaged) {
-            return Ok(Some(Self::Damaged));
-        }
-        if problem == Some(Problem::Missing) {
-            return Ok(Some(Self::Missing));
-        }
-        let directory = journal::directory(data_dir.directory());
+        let own = Journal::read(data_dir, genesis, origin)?;
         // The schedule reports a directory that cannot be listed; that must not stop the game.
         let target = Directory::new(&data_dir.game_backups());
-        let mut known = Catalog::open(&target, origin, 0).map_or(Height(0), |own| own.height());
-        for path in Aside::Damaged.list(&directory)? {
-            known = known.max(highest_block(&path, origin).unwrap_or_default());
-        }
-        Ok((highest_block(&directory, origin)? < known).then_some(Self::Behind))
+        let known = Catalog::open(&target, origin, 0).map_or(Height(0), |local| local.height());
+        Ok(match own.problem {
+            Some(Problem::Damaged) => Some(Self::Damaged),
+            Some(Problem::Missing) => Some(Self::Missing),
+            Some(_) | None => (own.height < known.max(own.earlier_height)).then_some(Self::Behind),
+        })
     }
 }
 
@@ -71,7 +67,9 @@ pub struct Rescue<'a> {
     pub aside: Option<PathBuf>,
     /// The name of the most recent backup, if it is of another branch.
     pub other_branch: Option<String>,
-    plan: Plan<'a>,
+    data_dir: DataDir,
+    effect: Effect,
+    source: Source<'a>,
 }
 
 impl<'a> Rescue<'a> {
@@ -84,31 +82,35 @@ impl<'a> Rescue<'a> {
         targets: &[&'a dyn Target],
         now: u64,
     ) -> Result<Option<Self>, Unusable> {
-        let Some(plan) = Plan::new(data_dir, genesis, keypair, targets, now)? else {
-            return Ok(None);
-        };
-        let keeps_votes = matches!(&plan.source, Source::Journal(repair) if repair.keeps_votes);
-        let is_waiting = !keeps_votes || is_loss_accepted(data_dir);
+        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        let open = |target: &&'a _| Catalog::open_with_key(*target, origin, Some(keypair), now);
+        let mut catalogs = targets.iter().map(open).collect::<Result<Vec<_>, _>>()?;
+        let found = blocks::find(data_dir, genesis, keypair, &mut catalogs)?;
+        let Some((effect, source)) = found else { return Ok(None) };
+        let is_waiting = !effect.keeps_votes || is_loss_accepted(data_dir);
         Ok(Some(Self {
-            height: plan.effect.height,
-            time: plan.effect.time,
-            lost_blocks: plan.effect.lost_blocks,
-            validators: plan.validators.filter(|_| is_waiting),
-            aside: plan.effect.aside.clone(),
-            other_branch: plan.effect.other_branch.clone().map(|(_, name)| name),
-            plan,
+            height: effect.height,
+            time: effect.time,
+            lost_blocks: effect.lost_blocks,
+            validators: if is_waiting { effect.role.validators } else { None },
+            aside: effect.aside.clone(),
+            other_branch: effect.other_branch.clone().map(|(_, name)| name),
+            data_dir: data_dir.clone(),
+            effect,
+            source,
         }))
     }
 
     /// Writes the new journal, or with `dry_run` only checks that it can. A sole validator has
     /// nobody to ask for its lost votes, so this [accepts](is_loss_accepted) their loss.
     pub fn run(&self, dry_run: bool) -> Result<(), BackupError> {
-        self.plan.run(dry_run)?;
-        if !dry_run && self.validators == Some(1) {
-            let path = self.plan.directory.join(ACCEPTED);
-            files::create_whole(&path, &[]).map_err(BackupError::at(&path, "create"))?;
+        let directory = journal::directory(self.data_dir.directory());
+        self.source.check(&directory)?;
+        if dry_run {
+            return Ok(());
         }
-        Ok(())
+        self.source.write(&directory, &self.effect)?;
+        if self.validators == Some(1) { accept_loss(&self.data_dir) } else { Ok(()) }
     }
 }
 

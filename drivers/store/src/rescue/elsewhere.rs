@@ -56,15 +56,19 @@ impl Guide<'_> {
         let cause = Message::from(format!("{} has backups of {whose}.", line(place)));
         let sibling = self.sibling_with(*peer);
         // In a sibling, only a backup's name tells the key's games apart.
-        let needs_name = || sibling.is_some() || !set_aside::is_possible(self.data_dir);
-        let Some(name) = name.clone().filter(|_| needs_name()) else {
-            let source = Argument::Target(place.clone());
-            return cause.and(self.restore_elsewhere(*peer, *has_identity, source));
+        let name = match name {
+            Some(name) if sibling.is_some() || !set_aside::is_possible(self.data_dir) => {
+                name.clone()
+            }
+            Some(_) | None => {
+                let source = Argument::Target(place.clone());
+                return cause.and(self.restore_elsewhere(*peer, *has_identity, source));
+            }
         };
         let restore =
             Command::RestoreBackup { place: place.clone(), name, replace: false, dry_run: false };
         cause.and(match sibling {
-            Some(shell) if shell.data_dir.iter().any(|it| DataDir::new(it).has_genesis()) => {
+            Some(shell) if shell.data_dir.iter().any(|path| DataDir::new(path).has_genesis()) => {
                 shell.step(Purpose::UseOtherDirectory, Command::Status)
             }
             Some(shell) => shell.step(Purpose::UseOtherDirectory, restore),
@@ -144,8 +148,10 @@ impl Guide<'_> {
     pub(super) fn sibling_warnings(&self) -> impl Iterator<Item = Message> {
         self.siblings().filter_map(|path| {
             let sibling = DataDir::new(&path);
-            let is_playable = is_game(&sibling) && Move::of(&sibling).is_none();
-            let genesis = sibling.genesis().ok().filter(|_| is_playable)?;
+            if !is_game(&sibling) || Move::of(&sibling).is_some() {
+                return None;
+            }
+            let genesis = sibling.genesis().ok()?;
             let text = format!(
                 "the restored game \"{}\" is in {}, which this command does not use. To make it \
                  the usual game, stop both, move {} away, and give its name to that directory.",

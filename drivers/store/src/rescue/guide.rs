@@ -6,12 +6,14 @@ use std::fmt;
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::block::Height;
 
-use super::advice::Advice;
+use super::advice::{Advice, Remedy};
+use super::facts::Journal;
+use super::inspect::is_founder;
 use super::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use super::words::{Shell, grouped};
 use super::{
-    ExistingKey, Key, Message, Move, Problem, Remedy, Restorer, Start, highest_block, is_game,
-    markers, set_aside, stored_addresses,
+    ExistingKey, Key, Message, Move, Problem, Restorer, Start, highest_block, is_game, markers,
+    set_aside, stored_addresses,
 };
 use crate::backup::location::remembered;
 use crate::backup::{Backup, Target, Unusable};
@@ -69,7 +71,7 @@ pub struct Diagnosis {
 impl Guide<'_> {
     /// Chooses the next step from the data directory and its backups. It changes nothing.
     pub fn next(&self, key: Key<'_>) -> Result<Notice, Unusable> {
-        Ok(self.notice(&self.restorer().advise(key)?, None))
+        Ok(self.notice(&self.advise(key)?, None))
     }
 
     /// Returns whether the directory has a game, or may be waiting for one. Other nodes get their
@@ -82,9 +84,9 @@ impl Guide<'_> {
             let peer = Identity::outside(data_dir.directory()).ok()??.address.peer;
             let origin = Origin { network: genesis.network(), peer };
             Some(
-                genesis.validators.iter().all(|card| card.address.peer == peer)
+                is_founder(&genesis, peer)
                     && highest_block(&directory, origin).ok()? == Height(0)
-                    && Problem::of_journal(data_dir, &genesis, origin).ok()?? != Problem::Damaged,
+                    && Journal::read(data_dir, &genesis, origin).ok()?.problem? != Problem::Damaged,
             )
         };
         is_game(data_dir)
@@ -98,7 +100,8 @@ impl Guide<'_> {
 
     /// Returns the warnings that also apply while the node runs. It does not read the journal.
     pub fn reminders(&self) -> Vec<Message> {
-        let skipped = markers::skipped_target(self.data_dir).map(|it| self.skipped_backups(&it));
+        let skipped =
+            markers::skipped_target(self.data_dir).map(|place| self.skipped_backups(&place));
         let warnings = self.unknown_privacy_warning().into_iter().chain(skipped);
         warnings.chain(self.sibling_warnings()).collect()
     }
@@ -154,13 +157,14 @@ impl Guide<'_> {
         self.shell.restore_step(Purpose::Restore, Argument::Target(place.into()))
     }
 
-    pub(super) fn restorer(&self) -> Restorer<'_> {
-        Restorer::new(self.data_dir, self.backup, self.now)
+    pub(super) fn advise(&self, key: Key<'_>) -> Result<Advice, Unusable> {
+        Restorer::new(self.data_dir, self.backup, self.now).survey(key).map(Advice::of)
     }
 
     /// Turns `advice` into steps. `source` is the place from which this command has restored.
     pub(super) fn notice(&self, advice: &Advice, source: Option<&str>) -> Notice {
-        let describe = |problem| match (problem, &advice.remedy, &advice.effect) {
+        let describe = |problem| match (problem, &advice.remedy, &advice.survey.facts.effect) {
+            (_, Remedy::FixFiles, _) => "a file of the game cannot be read.".into(),
             (Problem::NoNetwork | Problem::NotRestored, ..) => {
                 format!("the data directory {} {problem}.", self.home()).into()
             }
@@ -182,12 +186,10 @@ impl Guide<'_> {
 
     /// Returns the warnings about the backups.
     pub(super) fn findings(&self, advice: &Advice) -> Vec<Message> {
-        let unreachable = advice.unreachable.iter();
-        let unreachable =
-            unreachable.map(|error| format!("cannot compare the game with its backups: {error}"));
-        let stray = advice.stray.iter().map(|(place, backup)| self.stray_warning(place, backup));
-        let other = advice.other_game.iter().map(|other| self.other_game(other));
-        unreachable.map(Message::from).chain(stray).chain(other).collect()
+        let Advice { survey, .. } = advice;
+        let stray = survey.stray.iter().map(|(place, backup)| self.stray_warning(place, backup));
+        let other = survey.other_game.iter().map(|other| self.other_game(other));
+        survey.unreachable.iter().map(|error| uncompared(error)).chain(stray).chain(other).collect()
     }
 
     pub(super) fn stray_warning(&self, place: &str, backup: &Backup) -> Message {
@@ -221,6 +223,9 @@ impl Guide<'_> {
             (Remedy::Restore(Some(place)), _) => self.restore_from(place),
             (Remedy::Restore(None), _) => self.shell.restore_step(Purpose::Restore, Argument::None),
             (Remedy::FindBackup, problem) => self.search_steps(problem),
+            (Remedy::FixFiles, _) => {
+                advice.survey.facts.unreadable.values().cloned().map(Message::from).collect()
+            }
             (Remedy::ImportKey, Some(Problem::OtherKey)) => self.restore_other_key(),
             (Remedy::ImportKey, _) => {
                 step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep))
@@ -252,7 +257,9 @@ impl Guide<'_> {
     }
 
     fn start_steps(&self, advice: &Advice, start: Start, source: Option<&str>) -> Message {
-        let mut steps = Message::from(advice.validators.map(|count| match count {
+        let voteless = advice.survey.facts.journal.voteless;
+        let validators = voteless.and_then(|role| role.validators);
+        let mut steps = Message::from(validators.map(|count| match count {
             1 => ASK_FRIENDS,
             _ if start.accepts_loss => {
                 "Make sure that the other validators are online, and that this key runs nowhere \
@@ -260,12 +267,14 @@ impl Guide<'_> {
             }
             _ => "This validator votes once its peers have reported how far it had voted.",
         }));
-        if let Some(place) = self.omitted_target(source).filter(|it| markers::is_absent(it)) {
+        if let Some(place) = self.omitted_target(source).filter(|place| markers::is_absent(place)) {
             steps.push(format!("Connect the disk with {} first.", line(&place)));
         }
         let mut command = self.start_command(start, source);
         let has_peers = self.has_peers || command.peers.is_some();
-        if advice.needs_peers && !has_peers && stored_addresses(self.data_dir).is_empty() {
+        // A restored node that cannot make blocks alone has to find the others.
+        let needs_peers = voteless.is_some_and(|role| !role.is_sole());
+        if needs_peers && !has_peers && stored_addresses(self.data_dir).is_empty() {
             steps.push(
                 "No other node's address is known. Name one with --peers, unless it is on this \
                  local network.",
@@ -279,7 +288,7 @@ impl Guide<'_> {
         steps.push(self.shell.step(purpose, Command::Start(command)));
         // A `host` in an empty directory founds such a game, also by mistake.
         if start.hosts
-            && advice.validators.is_none()
+            && validators.is_none()
             && (self.known_target().is_none() || set_aside::is_unjoined(self.data_dir))
         {
             steps.push(self.import_step(Purpose::LeaveWrongGame));
@@ -294,7 +303,7 @@ impl Guide<'_> {
             markers::is_absent(place) || markers::is_bucket(place) && self.backup.is_none()
         });
         let connect =
-            unread.map(|it| restore(Purpose::ConnectDisk(it.clone()), Argument::Target(it)));
+            unread.map(|disk| restore(Purpose::ConnectDisk(disk.clone()), Argument::Target(disk)));
         let node = |purpose, accepts_loss| {
             self.start_step(purpose, Start { hosts: false, accepts_loss }, None)
         };
@@ -371,7 +380,7 @@ impl Guide<'_> {
     fn start_command(&self, start: Start, source: Option<&str>) -> StartCommand {
         let stored = if start.hosts { host_options::read(self.data_dir) } else { Vec::new() };
         let (peers, others): (Vec<_>, Vec<_>) =
-            stored.into_iter().partition(|it| it.flag == "peers");
+            stored.into_iter().partition(|option| option.flag == "peers");
         let peers: Vec<_> = peers.into_iter().filter_map(|option| option.value).collect();
         let peers = (!self.has_peers && !peers.is_empty()).then(|| peers.join(","));
         StartCommand {
@@ -418,6 +427,11 @@ impl Guide<'_> {
     }
 }
 
+/// Returns the warning about backups that cannot be read, because of `error`.
+pub(super) fn uncompared(error: &str) -> Message {
+    format!("cannot compare the game with its backups: {error}").into()
+}
+
 impl Notice {
     /// Returns the kind of the reason not to start, if there is one.
     pub fn problem(&self) -> Option<Problem> {
@@ -426,7 +440,7 @@ impl Notice {
 
     /// Returns the diagnosis and the steps.
     pub(super) fn message(&self) -> Message {
-        Message::from(self.diagnosis.clone().map(|it| it.description)).and(self.steps.clone())
+        Message::from(self.diagnosis.clone().map(|found| found.description)).and(self.steps.clone())
     }
 }
 

@@ -1,11 +1,14 @@
 //! The small files in which one command leaves facts for the advice of later ones.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
+use bitcraps_api::endpoint::is_peer_address;
+
 use crate::backup::location::remembered;
-use crate::data_dir::DataDir;
-use crate::data_dir::layout::PRIVACY_UNKNOWN;
+use crate::data_dir::layout::{BACKUP_TARGET, PRIVACY_UNKNOWN};
+use crate::data_dir::{DataDir, DataDirError};
 use crate::files;
 
 /// Exists if the last start did not back up to the [`remembered`] target.
@@ -34,15 +37,38 @@ pub(super) fn is_public(data_dir: &DataDir) -> bool {
     data_dir.keys().is_ok_and(|stored| stored.keys.is_empty())
 }
 
+/// Records the directory or bucket to which a game is backed up. Commands that are not given it can
+/// then still notice that the data directory is an old copy.
+pub fn remember_target(data_dir: &DataDir, place: &Path) -> Result<(), DataDirError> {
+    let text = full_place(&place.to_string_lossy()) + "\n";
+    if data_dir.read(BACKUP_TARGET).is_ok_and(|known| known.as_ref() == Some(&text)) {
+        return Ok(());
+    }
+    data_dir.write(BACKUP_TARGET, text.as_bytes())
+}
+
+/// Returns the addresses that a node in `data_dir` dials without `--peers`.
+pub fn stored_addresses(data_dir: &DataDir) -> Vec<String> {
+    let validators = data_dir.read("known-validators").ok().flatten().unwrap_or_default();
+    let validators = validators.lines().flat_map(|line| line.split(' ').skip(1));
+    let validators = validators.filter(|word| is_peer_address(word)).map(str::to_owned);
+    let peers = [data_dir.peers(), data_dir.remembered_peers()].into_iter().flatten().flatten();
+    // A gateway's token follows its address.
+    let public = |address: String| address.split('?').next().unwrap_or_default().to_owned();
+    Vec::from_iter(peers.chain(validators).map(public).collect::<BTreeSet<_>>())
+}
+
 /// Returns the [`remembered`] target, if the last start left it out.
 pub(super) fn skipped_target(data_dir: &DataDir) -> Option<String> {
-    remembered(data_dir).filter(|_| data_dir.directory().join(SKIPPED).exists())
+    if data_dir.directory().join(SKIPPED).exists() { remembered(data_dir) } else { None }
 }
 
 /// Returns `place` in a form that does not depend on the working directory.
 pub(super) fn full_place(place: &str) -> String {
-    let path = std::path::absolute(place).ok().filter(|_| !is_bucket(place));
-    path.map_or_else(|| place.to_owned(), |path| path.display().to_string())
+    match std::path::absolute(place) {
+        Ok(path) if !is_bucket(place) => path.display().to_string(),
+        Ok(_) | Err(_) => place.to_owned(),
+    }
 }
 
 /// Returns whether `place` is the `game-backups` of this or another data directory.
@@ -56,5 +82,5 @@ pub(super) fn is_bucket(place: &str) -> bool {
 
 /// Returns whether `place` is a directory that is missing, or empty like an unused mount point.
 pub(super) fn is_absent(place: &str) -> bool {
-    !is_bucket(place) && !Path::new(place).read_dir().is_ok_and(|mut it| it.next().is_some())
+    !is_bucket(place) && !Path::new(place).read_dir().is_ok_and(|mut names| names.next().is_some())
 }

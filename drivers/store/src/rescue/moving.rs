@@ -12,7 +12,10 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
-use super::{Plan, Restorer, highest_block, is_game};
+use super::execute::{accept_loss, remove_file, write_file};
+use super::facts::Role;
+use super::inspect::voteless_role;
+use super::{Restorer, blocks, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
@@ -92,7 +95,7 @@ impl Move {
     /// Returns whether a restore may end the move of `data_dir`. An import must have reached the
     /// genesis, which follows a private game's keys.
     pub(super) fn can_take_back(data_dir: &DataDir) -> bool {
-        Self::of(data_dir).is_some_and(|it| it == Self::Exported || data_dir.has_genesis())
+        Self::of(data_dir).is_some_and(|moved| moved == Self::Exported || data_dir.has_genesis())
     }
 }
 
@@ -223,8 +226,11 @@ impl<'a> Staging<'a> {
         }
         // Even at the same height, the old journal lacks the votes from the other computer.
         restore.run()?;
-        restorer.accept_loss(&genesis, last.origin)?;
-        restorer.mark_game(&genesis, last.origin)?;
+        let role = voteless_role(data_dir, &genesis, last.origin).map_err(BackupError::from)?;
+        if role.is_some_and(Role::is_sole) {
+            accept_loss(data_dir)?;
+        }
+        restorer.mark_game(&genesis, keypair)?;
         if is_game(data_dir) {
             if attachment.is_some() {
                 let name = attachment_name(&last.name);
@@ -232,8 +238,7 @@ impl<'a> Staging<'a> {
             }
             self.install(&last.name, &data_dir.game_backups().join(&last.name))?;
         }
-        let marker = data_dir.moved_marker();
-        files::remove_file(&marker).map_err(BackupError::at(&marker, "remove"))?;
+        remove_file(&data_dir.moved_marker())?;
         Ok(Imported { genesis, height, is_own_export: has_left && height == known })
     }
 
@@ -257,17 +262,13 @@ impl<'a> Staging<'a> {
         let secrets = secrets.map(|(_, name)| (name, Rule::Own));
         for (name, rule) in secrets.chain(layout::attached()).collect::<BTreeMap<_, _>>() {
             let path = self.data_dir.directory().join(&name);
-            let installed = match attachment.0.get(&name) {
+            match attachment.0.get(&name) {
                 // This computer's own target is the one that it can reach.
-                _ if name == BACKUP_TARGET && path.exists() => Ok(()),
-                Some(bytes) => {
-                    let parent = path.parent().map_or(Ok(()), files::create_subdirectory);
-                    parent.and_then(|()| files::create_whole(&path, bytes))
-                }
-                None if rule == Rule::Optional => files::ignore_missing(files::remove_file(&path)),
-                None => Ok(()),
-            };
-            installed.map_err(BackupError::at(&path, "write"))?;
+                _ if name == BACKUP_TARGET && path.exists() => {}
+                Some(content) => write_file(&path, content)?,
+                None if rule == Rule::Optional => remove_file(&path)?,
+                None => {}
+            }
         }
         Ok(())
     }
@@ -315,7 +316,9 @@ fn recoverable(
     keypair: &Keypair,
     backup: &Backup,
 ) -> Result<Height, Unusable> {
-    let plan = Plan::new(restorer.data_dir, genesis, keypair, &[&restorer.local], restorer.now)?;
-    let own = highest_block(&journal::directory(restorer.data_dir.directory()), backup.origin)?;
-    Ok(plan.map_or(own, |plan| own.max(plan.effect.height)))
+    let Restorer { data_dir, local, now, .. } = restorer;
+    let catalog = Catalog::open_with_key(local, backup.origin, Some(keypair), *now)?;
+    let found = blocks::find(data_dir, genesis, keypair, &mut [catalog])?;
+    let own = highest_block(&journal::directory(data_dir.directory()), backup.origin)?;
+    Ok(found.map_or(own, |(effect, _)| own.max(effect.height)))
 }

@@ -1,16 +1,15 @@
 //! Backups of another game than the data directory's, as after a `host` that preceded the restore.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
+use super::inspect::is_founder;
 use super::{Restorer, highest_block};
-use crate::backup::{self, Backup, BackupError, Catalog, Target};
-use crate::data_dir::AUDIT_DIRECTORY;
-use crate::data_dir::layout::{self, GROUP_LINK, Scope};
+use crate::backup::{self, Backup, Catalog, Target};
+use crate::data_dir::layout::GROUP_LINK;
 use crate::history;
 use crate::journal::{self, Aside, Origin};
 
@@ -47,17 +46,17 @@ impl OtherGame {
         if super::tests::flaw::Flaw::DirectoryGenesisWins.is_on() {
             backups.retain(|backup| backup.origin.peer != peer);
         }
-        let predecessor = genesis.and_then(Genesis::inheritance).map(|it| it.network);
+        let predecessor = genesis.and_then(Genesis::inheritance).map(|earlier| earlier.network);
         let known = [genesis.map(Genesis::network), predecessor];
         let mut others = backups.clone();
-        others.retain(|it| !known.contains(&Some(it.origin.network)) && wanted(it));
-        others.sort_by_key(|it| (it.origin.peer == peer, it.newest));
+        others.retain(|backup| !known.contains(&Some(backup.origin.network)) && wanted(backup));
+        others.sort_by_key(|backup| (backup.origin.peer == peer, backup.newest));
         let has_own_key = others.last()?.origin.peer == peer;
-        let best = match keypair.filter(|_| has_own_key) {
-            Some(keypair) => last_usable(target, &others, keypair)?,
-            None => others.last()?,
+        let best = match keypair {
+            Some(keypair) if has_own_key => last_usable(target, &others, keypair)?,
+            Some(_) | None => others.last()?,
         };
-        let is_rival = |it: &Backup| it.origin.peer == peer && it.origin != best.origin;
+        let is_rival = |other: &Backup| other.origin.peer == peer && other.origin != best.origin;
         let name = (has_own_key && backups.iter().any(is_rival)).then(|| best.name.clone());
         Some(Self {
             place: target.place(),
@@ -85,7 +84,7 @@ impl Restorer<'_> {
             let catalog = Catalog::open_with_key(target, origin, keypair, self.now);
             catalog.is_ok_and(|catalog| catalog.height() == Height(0))
         };
-        let is_unused = genesis.validators.iter().all(|card| card.address.peer == peer)
+        let is_unused = is_founder(genesis, peer)
             && genesis.inheritance().is_none()
             && !home.join(GROUP_LINK).exists()
             && highest_block(&directory, origin).ok()? == Height(0)
@@ -94,30 +93,10 @@ impl Restorer<'_> {
             && self.targets().into_iter().all(is_empty);
         let has_game = |target: &&dyn Target| {
             OtherGame::find(*target, Some(genesis), peer, keypair, |_| true)
-                .is_some_and(|it| it.has_own_key)
+                .is_some_and(|other| other.has_own_key)
         };
         // The local backups leave with the network.
-        self.targets().into_iter().skip(1).filter(|_| is_unused).find(has_game)
-    }
-
-    /// Moves the files of the directory's network away, and returns their place. With `dry_run`, it
-    /// only checks that it can.
-    pub(super) fn set_network_aside(&self, dry_run: bool) -> Result<PathBuf, BackupError> {
-        let home = self.data_dir.directory();
-        let directory = journal::directory(home);
-        // The audit log is signed for its network, and no other can continue it.
-        let names: BTreeSet<_> = layout::names(Scope::Network).chain([AUDIT_DIRECTORY]).collect();
-        let mut names = Vec::from_iter(names);
-        names.retain(|name| home.join(name) != directory && home.join(name).exists());
-        // While the genesis is there, another restore moves the rest.
-        names.sort_by_key(|name| home.join(name) == self.data_dir.genesis_path());
-        let aside = journal::replaced_path(&directory);
-        journal::check_move_aside(&directory, &names).map_err(BackupError::at(&aside, "create"))?;
-        if !dry_run {
-            let moved = journal::move_aside(&directory, &names, &aside);
-            moved.map_err(BackupError::at(&aside, "create"))?;
-        }
-        Ok(aside)
+        if is_unused { self.targets().into_iter().skip(1).find(has_game) } else { None }
     }
 }
 
@@ -131,6 +110,7 @@ fn last_usable<'a>(
     backups.iter().filter(|backup| backup.origin.peer == keypair.peer()).rfind(|backup| {
         let open = || Catalog::open_with_key(target, backup.origin, Some(keypair), backup.created);
         let catalog = catalogs.entry(backup.origin.network).or_insert_with(open).as_mut();
-        !catalog.is_ok_and(|it| it.verify(backup, keypair).is_err_and(|error| error.is_permanent()))
+        !catalog
+            .is_ok_and(|own| own.verify(backup, keypair).is_err_and(|error| error.is_permanent()))
     })
 }

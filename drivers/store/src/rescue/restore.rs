@@ -1,26 +1,31 @@
-//! The decisions of `game restore`, and the end of `backup restore`. Callers hold the data
-//! directory's lock.
+//! `game restore` and `backup restore`: runs their stages, and describes the result. Callers hold
+//! the data directory's lock.
 
-use std::collections::BTreeSet;
-
-use bitcraps_api::endpoint::is_peer_address;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::keyring::StoredKeys;
+use data_encoding::HEXLOWER;
 
+use super::advice::{Advice, Remedy};
+use super::facts::{GENESIS, Occupant, Options, Survey};
+use super::guide::uncompared;
+use super::inspect::{Inspection, backed_up_genesis};
 use super::other_game::OtherGame;
+use super::plan::{self, Objection, Plan, Write};
+use super::source::KEY;
 use super::stale::Stale;
 use super::step::{Argument, Purpose};
 use super::{
-    Guide, Key, Message, Move, Notice, Problem, Refusal, Remedy, RestoreSource, Restored, Restorer,
-    Start, elsewhere, highest_block, is_game, markers, set_aside,
+    Guide, Key, Message, Move, Notice, Problem, Refusal, RestoreSource, Restored, Restorer, Start,
+    elsewhere, highest_block, is_game, markers, set_aside, stored_addresses,
 };
-use crate::backup::location::remembered;
-use crate::backup::{self, Backup, BackupError, Directory, Target, Unusable};
-use crate::data_dir::DataDir;
+use crate::Identity;
+use crate::backup::attachment::{Attachment, GROUP_LINK, NETWORK_KEYS};
+use crate::backup::{self, Backup, Target, Unusable};
+use crate::data_dir::layout::HOST_OPTIONS;
 use crate::journal::{self, Origin};
-use crate::{Identity, files};
 
 /// The arguments of `game restore`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,8 +40,6 @@ pub struct Request<'a> {
     pub take_back: bool,
     /// Whether another game in the directory makes room, if nobody has joined it.
     pub set_aside: bool,
-    /// Whether to change nothing.
-    pub dry_run: bool,
 }
 
 /// The result of `game restore`.
@@ -48,7 +51,7 @@ pub struct Report {
     pub warnings: Vec<Message>,
     /// The description of the changes.
     pub summary: Message,
-    /// The next step, except in a dry run.
+    /// The next step, except in a preview.
     pub next: Option<Message>,
 }
 
@@ -57,11 +60,12 @@ struct Run<'a> {
     guide: &'a Guide<'a>,
     keypair: &'a Keypair,
     request: Request<'a>,
-    /// The main target, to which the game's backups may continue.
-    target: Option<&'a dyn Target>,
-    /// The other folders with backups.
-    found: &'a [Directory],
-    /// Whether the data directory had a game of this key before.
+    /// Its configured target is the one to which the game's backups may continue.
+    restorer: Restorer<'a>,
+    /// The description of that target, if no named place has a backup of the key.
+    absence: Option<Message>,
+    /// Whether the data directory had this key before, and whether it also had a game.
+    had_key: bool,
     had_game: bool,
 }
 
@@ -69,14 +73,28 @@ impl Guide<'_> {
     /// Restores the best state of the key's game. Repeating it completes one that was interrupted.
     /// If the directory lacks `keypair`, its identity comes from the request's source.
     pub fn restore(&self, keypair: &Keypair, request: Request<'_>) -> Result<Report, Refusal> {
-        let folders = request.source.map(|it| it.folders(keypair, self.now)).transpose()?;
+        self.run(keypair, request, |run| run.execute())
+    }
+
+    /// Describes what [`restore`](Self::restore) would do, and fails if that would.
+    pub fn preview(&self, keypair: &Keypair, request: Request<'_>) -> Result<Report, Refusal> {
+        self.run(keypair, request, |run| run.preview())
+    }
+
+    fn run(
+        &self,
+        keypair: &Keypair,
+        request: Request<'_>,
+        finish: fn(&Run<'_>) -> Result<Report, Refusal>,
+    ) -> Result<Report, Refusal> {
+        let folders = request.source.map(|source| source.folders(keypair, self.now)).transpose()?;
         let (main, found) = folders.unwrap_or_default();
-        let main = main.as_ref().map(|folder| folder as &dyn Target);
-        let target = main.or(request.target).or(self.backup);
-        let had_game =
-            is_game(self.data_dir) && elsewhere::has_key(self.data_dir.directory(), keypair.peer());
-        let report =
-            Run { guide: self, keypair, request, target, found: &found, had_game }.execute()?;
+        let target = main.as_ref().map(|main| main as _).or(request.target).or(self.backup);
+        let restorer = Restorer { found: &found, ..Restorer::new(self.data_dir, target, self.now) };
+        let had_key = elsewhere::has_key(self.data_dir.directory(), keypair.peer());
+        let had_game = had_key && is_game(self.data_dir);
+        let run = Run { guide: self, keypair, request, restorer, absence: None, had_key, had_game };
+        let report = finish(&Run { absence: run.find_absence()?, ..run })?;
         if let Some(source) = request.source {
             source.keep_if_named(report.warnings.iter().chain([&report.summary]));
         }
@@ -85,14 +103,10 @@ impl Guide<'_> {
 
     /// Fails if `link` shows that `peer` does not host its game.
     pub fn check_host(&self, link: &RoutedTicket, peer: PeerId) -> Result<(), Refusal> {
-        match link.pass.as_ref().filter(|pass| pass.host != peer) {
-            None => Ok(()),
-            Some(pass) => {
-                let cause = Message::from("the link's game belongs to another recovery phrase.");
-                let steps = self.import_then(Purpose::ImportOtherKey, pass.host, Argument::Friend);
-                Err(Refusal::Usage(cause.and(steps)))
-            }
-        }
+        let Some(pass) = link.pass.as_ref().filter(|pass| pass.host != peer) else { return Ok(()) };
+        let cause = Message::from("the link's game belongs to another recovery phrase.");
+        let steps = self.import_then(Purpose::ImportOtherKey, pass.host, Argument::Friend);
+        Err(Refusal::Usage(cause.and(steps)))
     }
 
     /// Returns the next step after `backup restore` has replaced the journal from `source`.
@@ -102,7 +116,7 @@ impl Guide<'_> {
         source: &dyn Target,
     ) -> Result<Notice, Unusable> {
         let place = source.place();
-        let mut notice = self.notice(&self.restorer().advise(Key::Open(keypair))?, Some(&place));
+        let mut notice = self.notice(&self.advise(Key::Open(keypair))?, Some(&place));
         if notice.problem() == Some(Problem::Behind) {
             let start = Start { hosts: is_game(self.data_dir), accepts_loss: true };
             notice.steps.push(self.start_step(Purpose::KeepOlderState, start, Some(&place)));
@@ -128,6 +142,10 @@ impl Guide<'_> {
         Message::from(cause).and(self.shell.restore_step(Purpose::FindFiles, Argument::AnyTarget))
     }
 
+    fn missing_files_warning(&self) -> Message {
+        Message::from("these backups lack the game's `.files`.").and(self.privacy_remedies())
+    }
+
     /// Names the peers that a start contacts without being told to, if there are any.
     fn dial_note(&self) -> Option<String> {
         let addresses = stored_addresses(self.data_dir);
@@ -139,294 +157,313 @@ impl Guide<'_> {
             )
         })
     }
+}
 
-    fn changes(&self, restored: &Restored, dry_run: bool) -> Message {
-        let verb = if dry_run { "would restore" } else { "restored" };
-        let journal = match (&restored.effect, restored.unresolved) {
-            (Some(effect), _) => self.shell.effect(&format!("{verb} the game"), effect),
-            (None, Some(_)) => "no backup continues the journal; it was left as it is".into(),
-            (None, None) => {
-                "the journal is intact, and no backup continues it; it was left as it is".into()
-            }
-        };
-        let files = &restored.files;
-        journal
-            .and((!files.is_empty()).then(|| format!("{verb} these files: {}", files.join(", "))))
-    }
-
-    fn take_back(
+/// The parts of `backup restore` around its genesis and journal.
+impl Restorer<'_> {
+    /// Restores the files that accompany `backups`, such as a private network's keys. Call it
+    /// first, so that a crash cannot leave a public network behind.
+    pub fn restore_secrets(
         &self,
         genesis: &Genesis,
         keypair: &Keypair,
-        dry_run: bool,
-    ) -> Result<String, Unusable> {
-        let marker = self.data_dir.moved_marker();
-        if !dry_run {
-            self.restorer().forget_votes(genesis, keypair)?;
-            files::remove_file(&marker).map_err(BackupError::at(&marker, "remove"))?;
-        }
-        let verb = if dry_run { "would take" } else { "took" };
-        Ok(format!("{verb} the game back; never start it on the other computer again"))
+        backups: (&dyn Target, &[Backup]),
+    ) -> Result<(), Refusal> {
+        let inspection = self.inspect_backups(genesis, keypair, backups)?;
+        inspection.execute(&mut plan_secrets(&inspection)?)?;
+        Ok(())
     }
 
-    /// Replaces the restored record of the game's target if that is absent, because another computer
-    /// mounts the same disk elsewhere. Returns a warning, since `source` may also be an old copy.
-    fn follow_disk(&self, source: &dyn Target) -> Option<Message> {
-        let last = remembered(self.data_dir).filter(|it| markers::is_absent(it))?;
-        self.remember(source).or(Some(format!(
-            "the game was backed up to {}. If {} is only a copy, restore from the original too, \
-             which may have later nights",
-            line(&last),
-            line(&source.place())
-        ).into()))
+    /// Fails if [`restore_secrets`](Self::restore_secrets) would. It changes nothing.
+    pub fn check_secrets(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        backups: (&dyn Target, &[Backup]),
+    ) -> Result<(), Refusal> {
+        plan_secrets(&self.inspect_backups(genesis, keypair, backups)?).map(drop)
+    }
+
+    /// Makes the data directory [a game's](is_game), if the key hosts one in its new journal.
+    pub fn mark_game(&self, genesis: &Genesis, keypair: &Keypair) -> Result<(), Unusable> {
+        let inspection = self.inspect_directory(genesis.clone(), keypair, None)?;
+        inspection.execute(&mut plan::after_replacement(&inspection.facts)).map(drop)
     }
 }
 
-impl<'a> Run<'a> {
+fn plan_secrets(inspection: &Inspection<'_>) -> Result<Plan, Refusal> {
+    let plan = plan::before_replacement(&inspection.facts);
+    let plan = plan.map_err(|unreadable| Refusal::Usage(unreadable.into()))?;
+    inspection.check(&plan)?;
+    Ok(plan)
+}
+
+impl Run<'_> {
+    fn preview(&self) -> Result<Report, Refusal> {
+        let (inspection, plan, warnings) = self.prepare()?;
+        let verbs = ["would move", "would restore", "would take"];
+        let (mut report, other) = self.report(&inspection, plan, warnings, verbs)?;
+        if report.restored.is_privacy_unknown {
+            report.warnings.push(self.guide.missing_files_warning());
+        }
+        if report.restored.effect.is_none() {
+            let stray = self.advise(inspection.origin())?.survey.stray;
+            let stray = stray.map(|(place, backup)| self.guide.stray_warning(&place, &backup));
+            report.warnings.extend(stray);
+        }
+        if let Some(Err(error)) = &self.restorer.remembered {
+            report.warnings.push(uncompared(error));
+        }
+        report.warnings.extend(other);
+        Ok(report)
+    }
+
     fn execute(&self) -> Result<Report, Refusal> {
-        let Self { guide, keypair, request, .. } = *self;
-        let data_dir = guide.data_dir;
-        let absence = self.absence()?;
-        let was_privacy_unknown = markers::is_privacy_unknown(data_dir);
-        let own_target = remembered(data_dir);
-        let takes_back = request.take_back && Move::can_take_back(data_dir);
-        if let Some(absence) = absence.clone().filter(|_| takes_back) {
-            let local = if is_game(data_dir) { self.local_backups() } else { Argument::None };
-            return Err(Refusal::Usage(
-                absence
-                    .and(guide.take_back_step(Purpose::NameLaterBackups, Argument::AnyTarget))
-                    .and(guide.take_back_step(Purpose::GiveUpLaterNights, local)),
-            ));
-        }
-        let had_key = elsewhere::has_key(data_dir.directory(), keypair.peer());
-        let mut summary = Message::from(request.source.map(|it| it.describe(keypair.peer())));
-        let Some((genesis, mut restored)) = self.restore(&mut summary)? else {
-            return Err(self.nothing_found(absence));
-        };
-        // Other keys may share the target, so they matter only if it was of no use, or if the
-        // search has chosen the key.
-        let other = self.other_game(Some(&genesis));
-        let other =
-            other.filter(|other| other.has_own_key || restored.effect.is_none() || !had_key);
-        let mut other = other.map(|other| guide.other_game(&other));
-        let mut warnings = Vec::from_iter(absence);
-        if let Some(problem @ (Problem::Missing | Problem::Damaged)) = restored.unresolved {
-            let advice = guide.restorer().advice(Some(problem), Remedy::FindBackup);
-            let causes: Message = warnings.into_iter().chain(other).collect();
-            return Err(Refusal::Unsafe(causes.and(guide.notice(&advice, None).message())));
-        }
-        if let Some(source) = request.source {
-            warnings.extend(source.finish(
-                &genesis,
-                keypair.peer(),
-                &mut restored,
-                request.dry_run,
-            ));
-        }
-        summary.push(guide.changes(&restored, request.dry_run));
-        if takes_back {
-            summary.push(guide.take_back(&genesis, keypair, request.dry_run)?);
-        }
-        warnings.extend(self.file_warnings(&restored));
-        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        if let (Some(source), Some(effect)) = (request.source, &restored.effect)
-            && let Some(place) = source.later_copy(origin, effect.height)
-        {
-            let cause =
-                format!("{} has a copy with more blocks, which was not used.", line(&place));
-            warnings.push(Message::from(cause).and(guide.restore_from(&place)));
-        }
-        if request.dry_run {
-            if restored.effect.is_none() {
-                let restorer = self.restorer(data_dir);
-                let stray = restorer.advise(Key::Open(keypair))?.stray;
-                let stray = stray.or(restorer.other_branch(origin)?);
-                warnings.extend(stray.map(|(place, backup)| guide.stray_warning(&place, &backup)));
-            }
-            warnings.extend(other);
-            return Ok(Report { restored, warnings, summary, next: None });
-        }
-        let has_game = |target: &dyn Target| self.has_backup(target, |it| it.origin == origin);
-        let used = self.target.filter(|target| has_game(*target));
-        let may_have_moved = remembered(data_dir) != own_target || was_privacy_unknown;
-        warnings.extend(used.filter(|_| may_have_moved).and_then(|it| guide.follow_disk(it)));
-        // A new restorer sees the restored record of the game's target.
-        let restorer = self.restorer(data_dir);
-        let mut advice = restorer.advise(Key::Open(keypair))?;
-        advice.other_game = None;
-        if advice.stray.is_none() {
-            advice.stray = restorer.other_branch(origin)?;
-        }
-        let notice = guide.notice(&advice, used.map(|target| target.place()).as_deref());
-        let mut next = notice.message();
-        // The operator has asked for a target that has only another game.
-        let is_only_other = used.is_none() && !self.found.iter().any(|it| has_game(it));
-        if let Some(steps) = other.take_if(|_| is_only_other) {
-            let rest = format!("The rest applies only to the game in {}.", guide.home());
-            next = steps.and(rest).and(next);
+        let Self { guide, restorer, .. } = self;
+        let (inspection, mut plan, warnings) = self.prepare()?;
+        let notes = inspection.execute(&mut plan)?;
+        let verbs = ["moved", "restored", "took"];
+        let (mut report, mut other) = self.report(&inspection, plan, warnings, verbs)?;
+        let Report { restored, warnings, summary, .. } = &mut report;
+        // With the marker, the next step has this warning.
+        if restored.is_privacy_unknown && !markers::is_privacy_unknown(guide.data_dir) {
+            warnings.push(guide.missing_files_warning());
         }
         if restored.effect.is_some() || !restored.files.is_empty() {
             summary.push(guide.dial_note());
         }
-        warnings.extend(other.into_iter().chain(notice.warnings));
-        Ok(Report { restored, warnings, summary, next: Some(next) })
+        let has_game = |target: &&dyn Target| self.has_game(*target, inspection.origin());
+        let used = restorer.configured.filter(has_game).map(|target| target.place());
+        let notice = guide.notice(&self.advise(inspection.origin())?, used.as_deref());
+        let mut next = notice.message();
+        // The operator has asked for a target that has only another game.
+        if other.is_some() && !restorer.named().iter().any(has_game) {
+            let rest = format!("The rest applies only to the game in {}.", guide.home());
+            next = Message::from(other.take()).and(rest).and(next);
+        }
+        warnings.extend(notes.into_iter().chain(other).chain(notice.warnings));
+        Ok(Report { next: Some(next), ..report })
     }
 
-    fn restorer<'b>(&self, data_dir: &'b DataDir) -> Restorer<'b>
-    where
-        'a: 'b,
-    {
-        Restorer { found: self.found, ..Restorer::new(data_dir, self.target, self.guide.now) }
+    /// Inspects, plans and checks. Also returns the warnings about the source.
+    fn prepare(&self) -> Result<(Inspection<'_>, Plan, Vec<Message>), Refusal> {
+        let Some(mut inspection) = self.find_game()? else { return Err(self.nothing_found()) };
+        let mut warnings = Vec::new();
+        let origin = inspection.origin();
+        if let Some((source, effect)) = self.request.source.zip(inspection.facts.effect.as_mut()) {
+            warnings = source.compare(origin, effect);
+        }
+        let plan = plan::plan(&inspection.facts, &self.options(&inspection)?);
+        let plan = plan.map_err(|objection| Refusal::Usage(self.explain(objection)))?;
+        inspection.check(&plan)?;
+        Ok((inspection, plan, warnings))
     }
 
-    /// Chooses the game, makes room for it, and restores it. Returns `None` if there is none.
-    fn restore(&self, summary: &mut Message) -> Result<Option<(Genesis, Restored)>, Refusal> {
-        let Self { guide, keypair, request: Request { link, dry_run, .. }, .. } = *self;
-        let own = Identity::outside(guide.data_dir.directory())?.map(|own| own.address.peer);
-        if self.request.set_aside && own.is_some() {
-            let replaced = self.replace_game(summary)?;
-            // After an interruption, the directory already belongs to the wanted game.
-            if replaced.is_some() || own != Some(keypair.peer()) {
-                return Ok(replaced);
+    /// Inspects the first game that there is to restore: one for `--set-aside`, one that a network
+    /// without blocks hides, or the directory's own.
+    fn find_game(&self) -> Result<Option<Inspection<'_>>, Refusal> {
+        let Self { guide, keypair, ref restorer, had_key, .. } = *self;
+        let data_dir = guide.data_dir;
+        let own = data_dir.genesis().ok();
+        let in_place_of = |occupant, genesis| -> Result<_, Unusable> {
+            let inspection = restorer.inspect(genesis, keypair, Some(occupant))?;
+            Ok(inspection.facts.effect.is_some().then_some(inspection))
+        };
+        let has_identity = Identity::outside(data_dir.directory())?.is_some();
+        // After an interruption, the directory already belongs to the wanted game.
+        if self.request.set_aside && has_identity && (!had_key || data_dir.has_genesis()) {
+            let mut unwanted = set_aside::networks(data_dir);
+            unwanted.extend(own.as_ref().map(Genesis::network));
+            let is_wanted = |origin: Origin| !unwanted.contains(&origin.network);
+            let mut found = None;
+            if let Some(genesis) = backed_up_genesis(&restorer.named(), keypair, is_wanted)? {
+                let obstacle = match guide.sibling_with(keypair.peer()) {
+                    Some(_) => Some("that game's key is already in another data directory."),
+                    None => (!set_aside::is_possible(data_dir)).then_some(elsewhere::STAYS),
+                };
+                let place = set_aside::next_path(data_dir);
+                found = in_place_of(Occupant::Game { place, obstacle }, genesis)?;
+            }
+            if found.is_some() || !had_key {
+                return Ok(found);
             }
         }
-        if let Some(replaced) = self.replace_network(summary)? {
-            return Ok(Some(replaced));
-        }
-        let restorer = self.restorer(guide.data_dir);
-        let Some(genesis) = restorer.genesis(keypair)? else { return Ok(None) };
-        self.check_link(&genesis)?;
-        if let Some(source) = self.request.source.filter(|_| own.is_none() && !dry_run)
-            && restorer.restore(&genesis, keypair, link, true)?.unresolved.is_none()
+        if let Some(own) = &own
+            && let Some(target) = restorer.hidden_game(own, keypair.peer(), Some(keypair))
+            && let Some(genesis) = backed_up_genesis(&[target], keypair, |_| true)?
         {
-            source.install_identity()?;
+            let place = journal::replaced_path(&journal::directory(data_dir.directory()));
+            let network = Occupant::Network { place, name: own.name.to_string() };
+            if let Some(found) = in_place_of(network, genesis)? {
+                return Ok(Some(found));
+            }
         }
-        let restored = restorer.restore(&genesis, keypair, link, dry_run)?;
-        Ok(Some((genesis, restored)))
+        let Some(genesis) = restorer.genesis(keypair)? else { return Ok(None) };
+        Ok(Some(restorer.inspect(genesis, keypair, None)?))
     }
 
-    /// Restores another game in place of one that nobody has joined, if the backups have one.
-    fn replace_game(&self, summary: &mut Message) -> Result<Option<(Genesis, Restored)>, Refusal> {
-        let Self { guide, keypair, request: Request { link, dry_run, .. }, .. } = *self;
-        let data_dir = guide.data_dir;
-        let has_key = elsewhere::has_key(data_dir.directory(), keypair.peer());
-        if has_key && !data_dir.has_genesis() {
-            return Ok(None);
-        }
-        let mut unwanted = set_aside::networks(data_dir);
-        unwanted.extend(data_dir.genesis().map(|own| own.network()));
-        // Nothing moves before a trial has succeeded in a directory that does not exist yet.
-        let aside = DataDir::new(&set_aside::next_path(data_dir));
-        let trial = self.restorer(&aside);
-        let Some(genesis) = trial.backed_up_genesis(keypair, &unwanted)? else { return Ok(None) };
-        self.check_link(&genesis)?;
-        let mut restored = trial.restore(&genesis, keypair, link, true)?;
-        if restored.effect.is_none() {
-            return Ok(None);
-        }
-        let obstacle = match guide.sibling_with(keypair.peer()) {
-            Some(_) => Some("that game's key is already in another data directory."),
-            None => (!set_aside::is_possible(data_dir)).then_some(elsewhere::STAYS),
+    fn options(&self, inspection: &Inspection<'_>) -> Result<Options, Refusal> {
+        let Request { source, link, take_back, .. } = self.request;
+        let (data_dir, origin) = (self.guide.data_dir, inspection.origin());
+        let target = self.restorer.configured.filter(|target| self.has_game(*target, origin));
+        let loses_key = matches!(inspection.facts.occupant, Some(Occupant::Game { .. }));
+        let needs_key = if loses_key {
+            !self.had_key
+        } else {
+            Identity::outside(data_dir.directory())?.is_none()
         };
-        if let Some(obstacle) = obstacle {
-            let steps = guide.restore_elsewhere(keypair.peer(), !has_key, self.argument());
-            return Err(Refusal::Usage(Message::from(obstacle).and(steps)));
-        }
-        if !dry_run {
-            let key_source = self.request.source.filter(|_| !has_key);
-            set_aside::run(data_dir, key_source.is_none())?;
-            key_source.into_iter().try_for_each(RestoreSource::install_identity)?;
-            restored = self.restorer(data_dir).restore(&genesis, keypair, link, false)?;
-        }
-        summary.push(format!(
-            "{} the game that nobody has joined, with its key, to {}",
-            if dry_run { "would move" } else { "moved" },
-            line(&aside.directory().to_string_lossy())
-        ));
-        Ok(Some((genesis, restored)))
+        Ok(Options {
+            link: link.map(|link| secrets_in(link, origin.peer)),
+            is_link_foreign: link
+                .is_some_and(|link| link.invitation.ticket.network != origin.network),
+            takes_back: take_back && Move::can_take_back(data_dir),
+            lacks_backups: self.absence.is_some(),
+            target: target.map(|target| target.place()),
+            identity: match source {
+                Some(source) if needs_key => Some(source.workspace(KEY)?.directory().to_owned()),
+                Some(_) | None => None,
+            },
+            has_friends: self.asks_friends(),
+            extras: source.map(|source| source.extras(inspection)).unwrap_or_default(),
+        })
     }
 
-    /// Restores the key's game in place of a network without blocks, if the directory has one.
-    fn replace_network(
+    fn explain(&self, objection: Objection) -> Message {
+        let (guide, peer) = (self.guide, self.keypair.peer());
+        match objection {
+            Objection::NoLaterBackups => {
+                let local =
+                    if is_game(guide.data_dir) { self.local_backups() } else { Argument::None };
+                Message::from(self.absence.clone())
+                    .and(guide.take_back_step(Purpose::NameLaterBackups, Argument::AnyTarget))
+                    .and(guide.take_back_step(Purpose::GiveUpLaterNights, local))
+            }
+            Objection::ForeignLink => {
+                let steps = || guide.restore_elsewhere(peer, false, Argument::Friend);
+                Message::from("the link belongs to another game; use one that this game printed")
+                    .and(self.asks_friends().then(steps))
+            }
+            Objection::Occupied(obstacle) => Message::from(obstacle).and(guide.restore_elsewhere(
+                peer,
+                !self.had_key,
+                self.argument(),
+            )),
+            Objection::Unreadable(error) => error.into(),
+        }
+    }
+
+    /// Describes `plan` with these verbs. Also returns the steps for another game in the source.
+    fn report(
         &self,
-        summary: &mut Message,
-    ) -> Result<Option<(Genesis, Restored)>, Refusal> {
-        let Self { guide, keypair, request: Request { link, dry_run, .. }, .. } = *self;
-        let restorer = self.restorer(guide.data_dir);
-        let Ok(own) = guide.data_dir.genesis() else { return Ok(None) };
-        let Some(target) = restorer.hidden_game(&own, keypair.peer(), Some(keypair)) else {
-            return Ok(None);
-        };
-        // Nothing moves before a trial has succeeded in a directory that does not exist yet.
-        let empty = DataDir::new(&restorer.set_network_aside(true)?);
-        let trial = Restorer::new(&empty, Some(target), guide.now);
-        let Some(genesis) = trial.genesis(keypair)? else { return Ok(None) };
-        self.check_link(&genesis)?;
-        let mut restored = trial.restore(&genesis, keypair, link, true)?;
-        if restored.effect.is_none() {
-            return Ok(None);
+        inspection: &Inspection<'_>,
+        plan: Plan,
+        source_warnings: Vec<Message>,
+        verbs: [&str; 3],
+    ) -> Result<(Report, Option<Message>), Refusal> {
+        let Self { guide, request, .. } = self;
+        let restored = &plan.restored;
+        // Other keys may share the target, so they matter only if it was of no use, or if the
+        // search has chosen the key.
+        let other = self.other_game(Some(&inspection.genesis));
+        let other =
+            other.filter(|other| other.has_own_key || restored.effect.is_none() || !self.had_key);
+        let other = other.map(|other| guide.other_game(&other));
+        if let problem @ Some(_) = restored.failure() {
+            let advice = Advice { problem, remedy: Remedy::FindBackup, survey: Survey::default() };
+            let causes = Message::from(self.absence.clone()).and(other);
+            return Err(Refusal::Unsafe(causes.and(guide.notice(&advice, None).message())));
         }
-        let aside = restorer.set_network_aside(dry_run)?;
-        if !dry_run {
-            restored = restorer.restore(&genesis, keypair, link, false)?;
+        let mut warnings: Vec<_> = self.absence.iter().cloned().chain(source_warnings).collect();
+        if plan.lacks_options {
+            let advice = match restored.files.iter().any(|name| name == HOST_OPTIONS) {
+                true => "The printed start has those that you last typed here",
+                false => "Add your usual ones, such as --rules, to the printed start",
+            };
+            let cause = "a friend's node has neither the web players' spare keys, nor the bots' \
+                         keys, nor the options of `host`";
+            warnings.push(format!("{cause}. {advice}").into());
         }
-        summary.push(format!(
-            "{} the network \"{}\", which has no blocks, to {}",
-            if dry_run { "would move" } else { "moved" },
-            line(&own.name.to_string()),
-            line(&aside.to_string_lossy())
-        ));
-        Ok(Some((genesis, restored)))
-    }
-
-    fn check_link(&self, genesis: &Genesis) -> Result<(), Refusal> {
-        if self.request.link.is_none_or(|it| it.invitation.ticket.network == genesis.network()) {
-            return Ok(());
-        }
-        let cause = "the link belongs to another game; use one that this game printed";
-        let steps = || self.guide.restore_elsewhere(self.keypair.peer(), false, Argument::Friend);
-        Err(Refusal::Usage(Message::from(cause).and(self.asks_friends().then(steps))))
-    }
-
-    fn file_warnings(&self, restored: &Restored) -> Vec<Message> {
-        let Request { link, dry_run, .. } = self.request;
-        let mut warnings = Vec::new();
-        if restored.is_privacy_unknown && link.is_some() {
+        if restored.is_privacy_unknown && request.link.is_some() {
             let advice = "if the game was private, use one from before the loss";
             warnings.push(format!("this link has no network key; {advice}").into());
         }
         // A new directory that is restored from a friend has its own warning.
         let is_explained = self.asks_friends() && !self.had_game;
         if restored.are_files_stale && !restored.is_privacy_unknown && !is_explained {
-            warnings.push(self.guide.stale_files_warning());
+            warnings.push(guide.stale_files_warning());
         }
-        // Otherwise the next step has this warning.
-        if restored.is_privacy_unknown
-            && (dry_run || !markers::is_privacy_unknown(self.guide.data_dir))
+        if let Some((source, effect)) = request.source.zip(restored.effect.as_ref())
+            && let Some(place) = source.later_copy(inspection.origin(), effect.height)
         {
-            let cause = Message::from("these backups lack the game's `.files`.");
-            warnings.push(cause.and(self.guide.privacy_remedies()));
+            let cause =
+                format!("{} has a copy with more blocks, which was not used.", line(&place));
+            warnings.push(Message::from(cause).and(guide.restore_from(&place)));
         }
-        warnings
+        let found = request.source.map(|source| source.describe(self.keypair.peer()));
+        let summary = Message::from(found).and(self.summary(inspection, &plan, verbs));
+        Ok((Report { restored: plan.restored, warnings, summary, next: None }, other))
+    }
+
+    fn summary(&self, inspection: &Inspection<'_>, plan: &Plan, verbs: [&str; 3]) -> Message {
+        let [moved, restored, took] = verbs;
+        let Restored { effect, unresolved, files, .. } = &plan.restored;
+        let occupant = inspection.facts.occupant.as_ref().map(|occupant| {
+            let what = match occupant {
+                Occupant::Game { .. } => "the game that nobody has joined, with its key".into(),
+                Occupant::Network { name, .. } => {
+                    format!("the network \"{}\", which has no blocks", line(name))
+                }
+            };
+            format!("{moved} {what}, to {}", line(&occupant.place().to_string_lossy()))
+        });
+        let journal = match (effect, unresolved) {
+            (Some(effect), _) => self.guide.shell.effect(&format!("{restored} the game"), effect),
+            (None, Some(_)) => "no backup continues the journal; it was left as it is".into(),
+            (None, None) => {
+                "the journal is intact, and no backup continues it; it was left as it is".into()
+            }
+        };
+        let takes_back = plan.writes.iter().any(|write| matches!(write, Write::TakeBack { .. }));
+        let back = || format!("{took} the game back; never start it on the other computer again");
+        Message::from(occupant)
+            .and(journal)
+            .and(
+                (!files.is_empty())
+                    .then(|| format!("{restored} these files: {}", files.join(", "))),
+            )
+            .and(takes_back.then(back))
+    }
+
+    /// Advises the directory as it is now, with any other branch in the named targets.
+    fn advise(&self, origin: Origin) -> Result<Advice, Unusable> {
+        // A new restorer sees the restored record of the game's target.
+        let Restorer { data_dir, configured, found, now, .. } = self.restorer;
+        let restorer = Restorer { found, ..Restorer::new(data_dir, configured, now) };
+        let mut advice = Advice::of(restorer.survey(Key::Open(self.keypair))?);
+        advice.survey.other_game = None;
+        if advice.survey.stray.is_none() {
+            advice.survey.stray = restorer.other_branch(origin)?;
+        }
+        Ok(advice)
     }
 
     /// Finds a game other than that of `genesis` in the places that the operator has named.
     fn other_game(&self, genesis: Option<&Genesis>) -> Option<OtherGame> {
-        let peer = self.keypair.peer();
         let unwanted = elsewhere::abandoned_networks(self.guide.data_dir);
         let find = |target: &dyn Target| {
             let wanted = |backup: &Backup| !unwanted.contains(&backup.origin.network);
-            OtherGame::find(target, genesis, peer, Some(self.keypair), wanted)
+            OtherGame::find(target, genesis, self.keypair.peer(), Some(self.keypair), wanted)
         };
-        self.target.and_then(find).or_else(|| {
-            let other = self.found.iter().find_map(|folder| find(folder))?;
+        self.restorer.configured.and_then(find).or_else(|| {
+            let other = self.restorer.found.iter().find_map(|folder| find(folder))?;
             self.request.source?.locate(other)
         })
     }
 
-    /// Describes a target that has no backup of this key.
-    fn absence(&self) -> Result<Option<Message>, Refusal> {
-        let Some(target) = self.target else { return Ok(None) };
+    fn find_absence(&self) -> Result<Option<Message>, Refusal> {
+        let Restorer { configured: Some(target), found, .. } = self.restorer else {
+            return Ok(None);
+        };
         let listing = match backup::list_with_key(target, self.keypair, None) {
             Err(source) if is_game(self.guide.data_dir) => {
                 let shell = &self.guide.shell;
@@ -437,15 +474,15 @@ impl<'a> Run<'a> {
         };
         let is_own = |backup: &Backup| backup.origin.peer == self.keypair.peer();
         if listing.backups.iter().any(is_own)
-            || self.found.iter().any(|it| self.has_backup(it, is_own))
+            || found.iter().any(|folder| self.has_backup(folder, is_own))
         {
             return Ok(None);
         }
-        let is_partial = self.request.source.is_some_and(RestoreSource::is_partial);
+        let is_partial = self.request.source.is_some_and(|source| source.is_partial);
         let cause = match listing.unreadable.first() {
             Some(error) => &error.to_string(),
             None if is_partial => "it has too many folders to search; name one further down",
-            None if listing.backups.is_empty() && self.found.is_empty() => {
+            None if listing.backups.is_empty() && found.is_empty() => {
                 "check the path, and that its disk is mounted"
             }
             None => "check the recovery phrase",
@@ -454,7 +491,10 @@ impl<'a> Run<'a> {
         Ok(Some(format!("there is no backup of this key in {place}: {cause}").into()))
     }
 
-    fn nothing_found(&self, absence: Option<Message>) -> Refusal {
+    fn nothing_found(&self) -> Refusal {
+        if let Some(error) = self.restorer.read_files([], None).unreadable.remove(GENESIS) {
+            return Refusal::Usage(error.into());
+        }
         let usual = "the game's genesis is missing, and no readable backup was found.";
         let shell = &self.guide.shell;
         let steps = match self.other_game(None).filter(|other| !other.has_own_key) {
@@ -463,7 +503,11 @@ impl<'a> Run<'a> {
                 .restore_step(Purpose::NameSource, Argument::AnyTarget)
                 .and(shell.restore_step(Purpose::AskFriend, Argument::Friend)),
         };
-        Refusal::Usage(absence.unwrap_or_else(|| usual.into()).and(steps))
+        Refusal::Usage(self.absence.clone().unwrap_or_else(|| usual.into()).and(steps))
+    }
+
+    fn has_game(&self, target: &dyn Target, origin: Origin) -> bool {
+        self.has_backup(target, |backup| backup.origin == origin)
     }
 
     fn has_backup(&self, target: &dyn Target, wanted: impl Fn(&Backup) -> bool) -> bool {
@@ -472,13 +516,13 @@ impl<'a> Run<'a> {
     }
 
     fn asks_friends(&self) -> bool {
-        self.request.source.is_some_and(RestoreSource::has_friends)
+        self.request.source.is_some_and(|source| source.has_friends)
     }
 
     /// Returns the source as the operator has named it.
     fn argument(&self) -> Argument {
         let named = self.request.source.and_then(RestoreSource::place);
-        match named.or_else(|| self.target.map(|target| target.place())) {
+        match named.or_else(|| self.restorer.configured.map(|target| target.place())) {
             _ if self.asks_friends() => Argument::Friend,
             Some(place) => Argument::Target(place),
             None => Argument::AnyTarget,
@@ -486,17 +530,15 @@ impl<'a> Run<'a> {
     }
 
     fn local_backups(&self) -> Argument {
-        Argument::Target(self.guide.data_dir.game_backups().display().to_string())
+        Argument::Target(self.restorer.local.place())
     }
 }
 
-/// Returns the addresses that a node in `data_dir` dials without `--peers`.
-pub fn stored_addresses(data_dir: &DataDir) -> Vec<String> {
-    let validators = data_dir.read("known-validators").ok().flatten().unwrap_or_default();
-    let validators = validators.lines().flat_map(|line| line.split(' ').skip(1));
-    let validators = validators.filter(|word| is_peer_address(word)).map(str::to_owned);
-    let peers = [data_dir.peers(), data_dir.remembered_peers()].into_iter().flatten().flatten();
-    // A gateway's token follows its address.
-    let public = |address: String| address.split('?').next().unwrap_or_default().to_owned();
-    Vec::from_iter(peers.chain(validators).map(public).collect::<BTreeSet<_>>())
+/// Returns the secrets in a game's link, which every guest has.
+fn secrets_in(link: &RoutedTicket, host: PeerId) -> Attachment {
+    let key = link.invitation.ticket.key.clone();
+    let keys = key.map(|key| (NETWORK_KEYS.into(), StoredKeys::of(key).encode()));
+    let pass = link.pass.as_ref().filter(|pass| pass.host == host);
+    let pass = pass.map(|pass| (GROUP_LINK.into(), (HEXLOWER.encode(&pass.secret) + "\n").into()));
+    Attachment(keys.into_iter().chain(pass).collect())
 }

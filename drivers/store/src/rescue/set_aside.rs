@@ -11,10 +11,11 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_api::user_file;
 use bitcraps_protocol::identity::NetworkId;
-use bitcraps_protocol::journal::Entry;
 use zeroize::Zeroizing;
 
-use super::{Move, Problem, is_game};
+use super::facts::Journal;
+use super::inspect::{is_founder, trial_node};
+use super::{Move, is_game};
 use crate::backup::{BackupError, Catalog, Directory};
 use crate::data_dir::layout::{self, Scope};
 use crate::data_dir::{AUDIT_DIRECTORY, DataDir};
@@ -27,7 +28,7 @@ const UNFINISHED: &str = layout::UNFINISHED_SET_ASIDE;
 /// A marker in that folder: the data directory gets a copy of the identity back.
 const KEEP_KEY: &str = "keep-key";
 /// The files that belong to the directory, but would mislead another key.
-const OF_KEY: [&str; 5] =
+pub(super) const OF_KEY: [&str; 5] =
     [AUDIT_DIRECTORY, "successors", "backup-target", "backup-verified", super::markers::SKIPPED];
 
 /// Returns whether the directory's key and game may be set aside.
@@ -51,15 +52,12 @@ pub(super) fn is_unjoined(data_dir: &DataDir) -> bool {
         let genesis = data_dir.genesis().ok()?;
         let origin = Origin { network: genesis.network(), peer };
         if genesis.inheritance().is_some()
-            || genesis.validators.iter().any(|card| card.address.peer != peer)
+            || !is_founder(&genesis, peer)
             || !Aside::Damaged.list(&directory).ok()?.is_empty()
         {
             return None;
         }
-        let records = Recovery::open(&directory, origin).ok()?;
-        let chain =
-            records.filter(|it| Entry::from_bytes(&it.bytes).is_ok_and(|it| it.proves_itself()));
-        let node = journal::start(&genesis, chain).ok()?;
+        let node = trial_node(&genesis, Recovery::open(&directory, origin).ok()?)?;
         let bots = files::entries(&home.join("bots")).ok()?;
         let own: Vec<_> = bots.iter().filter_map(|bot| key_in(bot)).chain([peer]).collect();
         let state = node.state();
@@ -69,7 +67,7 @@ pub(super) fn is_unjoined(data_dir: &DataDir) -> bool {
         Some(
             players.all(|player| own.contains(&player))
                 && node.validator_endpoints().len() == 1
-                && Problem::of_journal(data_dir, &genesis, origin).ok()?.is_none()
+                && Journal::read(data_dir, &genesis, origin).ok()?.problem.is_none()
                 && Catalog::open(&local, origin, 0).ok()?.height() <= node.header().height,
         )
     };

@@ -23,12 +23,12 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::time::BlockTime;
 
+use super::facts::Occupant;
+use super::inspect::Inspection;
 use super::other_game::OtherGame;
 use super::set_aside::{self, IDENTITY, copy_identity};
 use super::step::{Argument, Command, Purpose, RestoreMode};
-use super::{
-    Effect, Guide, Message, Move, Refusal, Restored, Restorer, highest_block, is_game, markers,
-};
+use super::{Effect, Guide, Message, Move, Refusal, Restorer, highest_block, is_game, markers};
 use crate::backup::{
     self, Backup, BackupError, Catalog, Directory, HEADER_BYTES, Header, Subject, Target as _,
     attachment_name,
@@ -40,6 +40,8 @@ use crate::lock::{Lock, LockError};
 use crate::{Identity, files};
 
 const SCRATCH: &str = "restore-source";
+/// The workspace with the copy of the source's identity.
+pub(super) const KEY: &str = "key";
 /// The depth of a search. A default data directory is five folders below the root of its disk.
 const MAX_DEPTH: usize = 6;
 /// The number of folders after which a search gives up.
@@ -53,7 +55,7 @@ pub struct RestoreSource {
     path: Option<PathBuf>,
     is_export: bool,
     /// Whether the search has left folders out.
-    is_partial: bool,
+    pub(super) is_partial: bool,
     /// The folders with backups of any key.
     folders: Vec<PathBuf>,
     /// Other data directories, each with its key.
@@ -61,7 +63,7 @@ pub struct RestoreSource {
     /// The copies below a named folder that has the key's backups itself. They are only reported.
     unused: Vec<PathBuf>,
     /// Whether a friend's node has sent blocks.
-    has_friends: bool,
+    pub(super) has_friends: bool,
     scratch: DataDir,
     /// Whether this command has created `scratch`, and will remove it.
     owns_scratch: Cell<bool>,
@@ -101,7 +103,7 @@ impl RestoreSource {
 
     /// Returns the named file if it is no backup, and so can only be an export.
     pub fn export(&self) -> Option<PathBuf> {
-        self.path.clone().filter(|_| self.is_export)
+        if self.is_export { self.path.clone() } else { None }
     }
 
     /// Creates a temporary directory.
@@ -155,7 +157,7 @@ impl RestoreSource {
             return Ok(None);
         }
         // A game that has lost only its identity must not get the key of another.
-        let lost = owner_of(&self.data_dir).filter(|_| own.is_none() && !self.is_export);
+        let lost = if own.is_none() && !self.is_export { owner_of(&self.data_dir) } else { None };
         let is_wanted = |(_, peer): &&(DataDir, PeerId)| lost.is_none_or(|lost| lost == *peer);
         let games: Vec<_> = self.with_identity().filter(is_wanted).collect();
         let Some((first, peer)) = games.first() else { return Ok(None) };
@@ -163,7 +165,7 @@ impl RestoreSource {
             let mode = if set_aside { RestoreMode::SetAside } else { RestoreMode::Plain };
             let choices = games.iter().map(|(game, _)| {
                 let place = game.directory().display().to_string();
-                let name = game.genesis().map(|it| it.name.to_string()).unwrap_or_default();
+                let name = game.genesis().map(|its| its.name.to_string()).unwrap_or_default();
                 let text = format!("{} has the game \"{}\".", line(&place), line(&name));
                 let command = Command::RestoreGame(Argument::Target(place), mode);
                 Message::from(text).and(guide.shell.step(Purpose::RestoreOtherGame, command))
@@ -172,15 +174,10 @@ impl RestoreSource {
             return Err(Refusal::Usage(cause.and(choices.collect::<Message>())));
         }
         // On a memory stick, the original is readable by everybody, and would be refused.
-        let copy = self.workspace("key")?;
+        let copy = self.workspace(KEY)?;
         copy_identity(first.directory(), &copy)?;
         // Without a usable identity, the advice asks for the recovery phrase.
         Ok(Identity::outside(copy.directory()).is_ok().then_some(copy))
-    }
-
-    /// Stores the result of [`identity`](Self::identity) in the data directory.
-    pub(super) fn install_identity(&self) -> Result<(), BackupError> {
-        copy_identity(self.workspace("key")?.directory(), &self.data_dir)
     }
 
     /// Backs up the key's other data directories. Returns the folder to which its backups last went,
@@ -190,11 +187,12 @@ impl RestoreSource {
         keypair: &Keypair,
         now: u64,
     ) -> Result<(Option<Directory>, Vec<Directory>), Refusal> {
+        let peer = keypair.peer();
         let latest = |path: &Path| {
             let backups = backup::list_with_key(&Directory::new(path), keypair, None).ok()?.backups;
-            Some(backups.iter().rfind(|it| it.origin.peer == keypair.peer())?.created)
+            Some(backups.iter().rfind(|backup| backup.origin.peer == peer)?.created)
         };
-        for old in self.directories_of(keypair.peer()) {
+        for old in self.directories_of(peer) {
             if matches!(Lock::check(old.directory()), Err(LockError::Held { .. })) {
                 let text = format!(
                     "a node is running in {}; stop it first, and never start it there again",
@@ -203,7 +201,7 @@ impl RestoreSource {
                 return Err(Refusal::Unsafe(text.into()));
             }
             if let Some(genesis) = Restorer::new(old, None, now).genesis(keypair)?
-                && height_in(old, &genesis, keypair.peer()) > Height(0)
+                && height_in(old, Origin { network: genesis.network(), peer }) > Height(0)
             {
                 // With today's date, an old copy would pass for the branch that was played last.
                 let created =
@@ -211,10 +209,10 @@ impl RestoreSource {
                 self.back_up(old, &genesis, keypair, created)?;
             }
         }
-        let staged =
-            Some(self.scratch.game_backups()).filter(|it| self.owns_scratch.get() && it.exists());
+        let staged = Some(self.scratch.game_backups())
+            .filter(|path| self.owns_scratch.get() && path.exists());
         let mut folders: Vec<_> =
-            self.folders.iter().chain(&staged).map(|it| (latest(it), it)).collect();
+            self.folders.iter().chain(&staged).map(|path| (latest(path), path)).collect();
         folders.sort_by(|one, other| other.cmp(one));
         let is_main = |(latest, path): &(Option<u64>, &PathBuf)| {
             latest.is_some() && !markers::is_local(&self.data_dir, &path.to_string_lossy())
@@ -226,7 +224,8 @@ impl RestoreSource {
 
     /// Names the places of `peer` that the operator has not named.
     pub(super) fn describe(&self, peer: PeerId) -> Message {
-        let folders = self.folders.iter().filter(|it| has_backups(it, peer)).map(PathBuf::as_path);
+        let folders =
+            self.folders.iter().filter(|path| has_backups(path, peer)).map(PathBuf::as_path);
         let found = self.directories_of(peer).map(DataDir::directory).chain(folders);
         found
             .filter(|path| !self.is_export && self.path.as_deref() != Some(path))
@@ -237,7 +236,7 @@ impl RestoreSource {
     /// Gives `other` a place from which another command can restore it.
     pub(super) fn locate(&self, other: OtherGame) -> Option<OtherGame> {
         let directory = self.with_identity().find(|(_, peer)| *peer == other.peer);
-        let place = directory.map_or(Path::new(&other.place), |(it, _)| it.directory());
+        let place = directory.map_or(Path::new(&other.place), |(game, _)| game.directory());
         let place = match place.starts_with(self.scratch.directory()) {
             true => self.place()?,
             false => place.display().to_string(),
@@ -245,62 +244,42 @@ impl RestoreSource {
         Some(OtherGame { place, name: None, has_identity: directory.is_some(), ..other })
     }
 
-    /// Adds what no backup has to a game that was `restored`, and returns the warnings.
-    pub(super) fn finish(
-        &self,
-        genesis: &Genesis,
-        peer: PeerId,
-        restored: &mut Restored,
-        dry_run: bool,
-    ) -> Vec<Message> {
-        let Some(effect) = &mut restored.effect else { return Vec::new() };
-        let height = effect.height;
-        let mut warnings = self.count_losses(Origin { network: genesis.network(), peer }, effect);
-        let mut copies = Vec::new();
-        for old in self.directories_of(peer).filter(|it| height_in(it, genesis, peer) == height) {
-            let is_unsaved =
-                |name: &String| layout::find(name).is_some_and(|it| it.saved == Saved::No);
-            let names = layout::archived().map(|(_, name)| name).filter(is_unsaved);
-            copies.extend(names.map(|name| (old.clone(), name)));
-            let place = line(&old.directory().to_string_lossy());
-            warnings.extend(match Move::of(old) {
-                _ if self.is_export => None,
-                None => Some(format!("never start the game in {place} again: it has the same key")),
-                Some(_) => Some(format!(
-                    "the game in {place} has moved to another computer, which may have later \
-                     nights. Never run it on both"
-                )),
-            });
-        }
-        if self.has_friends() {
-            // The `host` that founded a game of the same name by mistake was the usual command.
-            let is_namesake =
-                |game: &DataDir| game.genesis().is_ok_and(|it| it.name == genesis.name);
-            let mistaken = set_aside::games(&self.data_dir).filter(is_namesake).last();
-            if !self.data_dir.directory().join(HOST_OPTIONS).exists() {
-                warnings.push(format!(
-                    "a friend's node has neither the web players' spare keys, nor the bots' keys, \
-                     nor the options of `host`. {}",
-                    match mistaken {
-                        Some(_) => "The printed start has those that you last typed here",
-                        None => "Add your usual ones, such as --rules, to the printed start",
-                    }
-                ));
-                for name in [HOST_RULES, HOST_OPTIONS] {
-                    copies.extend(mistaken.clone().map(|game| (game, name.to_owned())));
-                }
+    /// Returns the files that no backup has and the data directory lacks, each with a copy's path.
+    pub(super) fn extras(&self, inspection: &Inspection<'_>) -> Vec<(String, PathBuf)> {
+        let (facts, origin) = (&inspection.facts, inspection.origin());
+        let Some(effect) = &facts.effect else { return Vec::new() };
+        let is_wanted = |name: &String| {
+            let leaves = facts.occupant.as_ref().is_some_and(|occupant| occupant.takes(name));
+            name != IDENTITY
+                && layout::find(name).is_some_and(|row| row.saved == Saved::No)
+                && (leaves || !self.data_dir.directory().join(name).exists())
+        };
+        let mut extras = Vec::new();
+        for old in self.directories_of(origin.peer) {
+            if height_in(old, origin) == effect.height {
+                let names = layout::archived().map(|(_, name)| name).filter(is_wanted);
+                extras.extend(names.map(|name| (name.clone(), old.directory().join(name))));
             }
         }
-        for (from, name) in copies {
-            let (from, to) = (from.directory().join(&name), self.data_dir.directory().join(&name));
-            if from.is_file() && !to.exists() {
-                match if dry_run { Ok(()) } else { copy(&from, &to) } {
-                    Ok(()) => restored.files.push(name),
-                    Err(error) => warnings.push(format!("{error}; the game can start without it")),
-                }
-            }
+        extras.retain(|(_, path)| path.is_file());
+        // The `host` that founded a game of the same name by mistake was the usual command.
+        let mut games: Vec<_> = set_aside::games(&self.data_dir).map(|game| (game, None)).collect();
+        if let Some(Occupant::Game { place, .. }) = &facts.occupant {
+            games.push((self.data_dir.clone(), Some(place.as_path())));
         }
-        warnings.into_iter().map(Message::from).collect()
+        games.retain(|(game, _)| {
+            game.genesis().is_ok_and(|its| its.name == inspection.genesis.name)
+        });
+        if self.has_friends
+            && let Some((game, moved)) = games.last()
+        {
+            let names = [HOST_RULES, HOST_OPTIONS].into_iter();
+            let names = names.filter(|name| game.directory().join(name).is_file());
+            extras.extend(
+                names.map(|name| (name.into(), moved.unwrap_or(game.directory()).join(name))),
+            );
+        }
+        extras
     }
 
     /// Keeps the temporary files, if a step of the `advice` needs them.
@@ -308,7 +287,7 @@ impl RestoreSource {
         let is_temporary = |place: &str| Path::new(place).starts_with(self.scratch.directory());
         let mut commands = advice.flat_map(Message::steps).map(|step| &step.command);
         if commands
-            .any(|it| matches!(it, Command::RestoreBackup { place, .. } if is_temporary(place)))
+            .any(|next| matches!(next, Command::RestoreBackup { place, .. } if is_temporary(place)))
         {
             self.owns_scratch.set(false);
         }
@@ -316,14 +295,6 @@ impl RestoreSource {
 
     pub(super) fn place(&self) -> Option<String> {
         self.path.as_ref().map(|path| path.display().to_string())
-    }
-
-    pub(super) fn has_friends(&self) -> bool {
-        self.has_friends
-    }
-
-    pub(super) fn is_partial(&self) -> bool {
-        self.is_partial
     }
 
     fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
@@ -388,54 +359,63 @@ impl RestoreSource {
         }
         // The operator may have moved unwanted backups into a subfolder.
         if own.is_some_and(|own| has_backups(root, own)) {
-            let directories = self.directories.drain(..).map(|(it, _)| it.directory().to_owned());
+            let directories = self.directories.drain(..).map(|(old, _)| old.directory().to_owned());
             self.unused =
-                self.folders.drain(..).chain(directories).filter(|it| it != root).collect();
+                self.folders.drain(..).chain(directories).filter(|path| path != root).collect();
         }
     }
 
     /// Returns the unused copy with the most blocks, if it has any above `height`.
     pub(super) fn later_copy(&self, origin: Origin, height: Height) -> Option<String> {
         let last_block = |path: &Path| {
-            let backups = backup::list(&Directory::new(path)).into_iter().flat_map(|it| it.backups);
-            let backed_up = backups.filter(|it| it.origin == origin).map(|it| it.newest);
+            let backups =
+                backup::list(&Directory::new(path)).into_iter().flat_map(|all| all.backups);
+            let backed_up = backups.filter(|backup| backup.origin == origin).map(|own| own.newest);
             backed_up.chain(highest_block(&journal::directory(path), origin).ok()).max()
         };
         let (last, path) = self.unused.iter().map(|path| (last_block(path), path)).max()?;
         (last > Some(height)).then(|| path.display().to_string())
     }
 
-    /// Adds the blocks of damaged data directories that `effect` lacks to it, and returns warnings.
-    fn count_losses(&self, origin: Origin, effect: &mut Effect) -> Vec<String> {
-        let is_same =
-            |it: &&DataDir| it.genesis().ok().is_none_or(|it| it.network() == origin.network);
-        let warning = |old: &DataDir| {
-            let cause = match highest_block(&journal::directory(old.directory()), origin) {
-                Ok(last) if last <= effect.height => return None,
-                Ok(last) => {
-                    effect.lost_blocks = effect.lost_blocks.max(last.0 - effect.height.0);
-                    format!("reaches block {last}, but is damaged or on another branch")
-                }
-                Err(error) => format!("cannot be read ({})", line(&error.to_string())),
+    /// Compares the game's other data directories with `effect`, and returns the warnings. Adds the
+    /// blocks that only they have to its loss.
+    pub(super) fn compare(&self, origin: Origin, effect: &mut Effect) -> Vec<Message> {
+        let mut warnings = Vec::new();
+        for old in self.directories_of(origin.peer) {
+            let place = line(&old.directory().to_string_lossy());
+            let unused = |cause: String| {
+                format!(
+                    "the journal in {place} {cause}. Before you start, try a later backup or a \
+                     friend's node. Never start the game there again"
+                )
             };
-            Some(format!(
-                "the journal in {} {cause}. Before you start, try a later backup or a friend's \
-                 node. Never start the game there again",
-                line(&old.directory().to_string_lossy())
-            ))
-        };
-        self.directories_of(origin.peer).filter(is_same).filter_map(warning).collect()
+            warnings.push(match highest_block(&journal::directory(old.directory()), origin) {
+                _ if old.genesis().is_ok_and(|other| other.network() != origin.network) => continue,
+                Err(error) => unused(format!("cannot be read ({})", line(&error.to_string()))),
+                Ok(last) if last > effect.height => {
+                    effect.lost_blocks = effect.lost_blocks.max(last.0 - effect.height.0);
+                    unused(format!("reaches block {last}, but is damaged or on another branch"))
+                }
+                Ok(last) if last < effect.height || self.is_export => continue,
+                Ok(_) if Move::of(old).is_some() => format!(
+                    "the game in {place} has moved to another computer, which may have later \
+                     nights. Never run it on both"
+                ),
+                Ok(_) => format!("never start the game in {place} again: it has the same key"),
+            });
+        }
+        warnings.into_iter().map(Message::from).collect()
     }
 
     fn directories_of(&self, peer: PeerId) -> impl Iterator<Item = &DataDir> {
-        self.directories.iter().filter(move |(_, owner)| *owner == peer).map(|(it, _)| it)
+        self.directories.iter().filter(move |(_, owner)| *owner == peer).map(|(old, _)| old)
     }
 
     /// Returns the data directories whose identity a restore may take: games, and one that is named.
     fn with_identity(&self) -> impl Iterator<Item = &(DataDir, PeerId)> {
-        self.directories.iter().filter(|(it, _)| {
-            let is_named = self.is_export || self.path.as_deref() == Some(it.directory());
-            (is_named || is_game(it)) && it.directory().join(IDENTITY).is_file()
+        self.directories.iter().filter(|(old, _)| {
+            let is_named = self.is_export || self.path.as_deref() == Some(old.directory());
+            (is_named || is_game(old)) && old.directory().join(IDENTITY).is_file()
         })
     }
 
@@ -479,8 +459,8 @@ fn owner_of(data_dir: &DataDir) -> Option<PeerId> {
     Some(origin.or_else(of_backups)?.peer)
 }
 
-fn height_in(data_dir: &DataDir, genesis: &Genesis, peer: PeerId) -> Height {
-    let origin = Origin { network: genesis.network(), peer };
+/// An unreadable journal has the height 0 here; [`RestoreSource::compare`] reports it.
+fn height_in(data_dir: &DataDir, origin: Origin) -> Height {
     highest_block(&journal::directory(data_dir.directory()), origin).unwrap_or_default()
 }
 
@@ -493,7 +473,7 @@ fn has_suffix(path: &Path, suffix: &str) -> bool {
     path.to_string_lossy().ends_with(suffix)
 }
 
-fn copy(from: &Path, to: &Path) -> Result<(), BackupError> {
+pub(super) fn copy(from: &Path, to: &Path) -> Result<(), BackupError> {
     let unfinished = files::unfinished(to);
     let copy = || {
         let mut file =

@@ -36,20 +36,20 @@ impl Stale {
     }
 
     pub(super) fn read(data_dir: &DataDir) -> Option<Self> {
-        Self::decode(&data_dir.read(STALE_FILES).ok()??)
+        Self::decode(&std::fs::read(data_dir.directory().join(STALE_FILES)).ok()?)
     }
 
     /// Returns the record of the directory from which `copy` was made.
     pub(super) fn of(copy: &Attachment) -> Option<Self> {
-        Self::decode(std::str::from_utf8(copy.get(STALE_FILES)?).ok()?)
+        Self::decode(copy.get(STALE_FILES)?)
     }
 
-    fn decode(text: &str) -> Option<Self> {
-        let mut words = text.strip_prefix(HEADER)?.split_whitespace();
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut words = str::from_utf8(bytes).ok()?.strip_prefix(HEADER)?.split_whitespace();
         let mut number = || words.next()?.parse().ok();
         let (files, blocks) = ((Height(number()?), number()?), (Height(number()?), number()?));
         let has_started = number()? != 0;
-        let digests = words.map(|it| it.parse().ok()).collect::<Option<_>>()?;
+        let digests = words.map(|word| word.parse().ok()).collect::<Option<_>>()?;
         Some(Self { files, blocks, has_started, digests })
     }
 
@@ -117,7 +117,9 @@ impl Stale {
             };
             files.0.extend(merged.map(|content| (name, content)));
         }
-        if let Some(nights) = overdue.get(NIGHTS).filter(|_| !unchanged.contains(NIGHTS)) {
+        if !unchanged.contains(NIGHTS)
+            && let Some(nights) = overdue.get(NIGHTS)
+        {
             files.0.insert(RECOVERED_NIGHTS.into(), nights.to_vec());
         }
     }
@@ -135,7 +137,7 @@ impl Stale {
 /// Records that the node starts, so that `.files` that turn up later do not replace its settings.
 /// The caller must hold the data directory's lock.
 pub fn keep_settings(data_dir: &DataDir) -> Result<(), DataDirError> {
-    let Some(stale) = Stale::read(data_dir).filter(|it| !it.has_started) else { return Ok(()) };
+    let Some(stale) = Stale::read(data_dir).filter(|own| !own.has_started) else { return Ok(()) };
     data_dir.write(STALE_FILES, &Stale { has_started: true, ..stale }.encode())
 }
 

@@ -11,6 +11,7 @@ use crate::backup::{
     attachment_name,
 };
 use crate::data_dir::DataDir;
+use crate::files::quota::{CHANGES, FREE};
 use crate::rescue::{Restorer, Staging};
 
 mod overdue;
@@ -34,6 +35,15 @@ impl Game {
     fn attachment(&self, backup: &Backup) -> PathBuf {
         self.path(backup).with_file_name(attachment_name(&backup.name))
     }
+}
+
+/// Kills `work` after this many renames and removals, and returns whether it has failed.
+fn fails_after<T, E>(changes: usize, work: impl FnOnce() -> Result<T, E>) -> bool {
+    CHANGES.set(Some(changes));
+    let has_failed = work().is_err();
+    CHANGES.set(Some(usize::MAX));
+    FREE.set(usize::MAX);
+    has_failed
 }
 
 #[test]
@@ -87,7 +97,7 @@ fn directory_of_unknown_age_takes_the_nights_and_keeps_its_terms() {
         fs::remove_dir_all(game.machine.journal()).unwrap();
         let disk = Directory::new(&disk);
         let restorer = Restorer::new(data_dir, Some(&disk), game.now);
-        let restored = restorer.restore(genesis, keypair, None, false).unwrap();
+        let restored = restorer.restore(genesis, keypair).unwrap();
         assert_eq!(restored.are_files_stale, !has_attachment);
         assert_eq!(game.text("nights"), if has_attachment { "saved" } else { "own" });
         assert_eq!(game.text("group-terms"), "own");
@@ -105,12 +115,10 @@ fn nights_of_another_branch_return_only_with_its_blocks() {
         game.put(&["nights"], "current");
         let Machine { genesis, keypair, .. } = &game.machine;
         let restorer = game.restorer();
-        restorer.restore(genesis, keypair, None, false).unwrap();
+        restorer.restore(genesis, keypair).unwrap();
         assert_eq!(game.text("nights"), "current");
         let chain = from_ref(&abandoned);
-        restorer
-            .restore_secrets(genesis, keypair, None, Some((&game.target, chain)), false)
-            .unwrap();
+        restorer.restore_secrets(genesis, keypair, (&game.target, chain)).unwrap();
         assert_eq!(game.text("nights"), "abandoned");
     }
 }
@@ -136,15 +144,46 @@ fn doubt_about_privacy_survives_an_interrupted_restore() {
     let mut game = Game::at_height(3);
     game.put(&["privacy-unknown", "group-link", "nights"], "text\n");
     game.back_up();
-    let home = scratch();
-    let new = DataDir::new(home.path());
     let Machine { genesis, keypair, .. } = &game.machine;
-    let restore =
-        || Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false);
-    fs::create_dir(home.path().join("nights")).unwrap();
-    assert!(restore().is_err() && home.path().join("group-link").exists());
-    fs::remove_dir(home.path().join("nights")).unwrap();
-    assert!(restore().unwrap().is_privacy_unknown);
+    let is_killed = |changes: &usize| {
+        let home = scratch();
+        let new = DataDir::new(home.path());
+        let restorer = Restorer::new(&new, Some(&game.target), game.now);
+        let is_killed = fails_after(*changes, || restorer.restore(genesis, keypair));
+        let has_journal = home.path().join("journal").exists();
+        assert!(restorer.restore(genesis, keypair).unwrap().is_privacy_unknown, "{changes}");
+        is_killed && !has_journal
+    };
+    assert!((0..).take_while(is_killed).count() > 5);
+}
+
+#[test]
+fn killed_restore_leaves_no_settings_that_outlast_later_backups() {
+    let mut game = Game::at_height(3);
+    game.put(&CHANGING, "old");
+    game.back_up();
+    let earlier = scratch();
+    for (name, content) in contents(&game.machine.data_dir.game_backups()) {
+        fs::write(earlier.path().join(name), content).unwrap();
+    }
+    game.play_to(5);
+    game.put(&CHANGING, "new");
+    game.back_up();
+    let Machine { genesis, keypair, .. } = &game.machine;
+    let is_killed = |changes: &usize| {
+        let home = scratch();
+        let new = DataDir::new(home.path());
+        let restore = |target: &Directory| {
+            Restorer::new(&new, Some(target), game.now).restore(genesis, keypair)
+        };
+        let is_killed = fails_after(*changes, || restore(&Directory::new(earlier.path())));
+        let has_journal = home.path().join("journal").exists();
+        restore(&game.target).unwrap();
+        let texts = CHANGING.map(|name| new.read(name).unwrap().unwrap());
+        assert_eq!(texts, ["new"; 5], "after {changes} changes");
+        is_killed && !has_journal
+    };
+    assert!((0..).take_while(is_killed).count() > 10);
 }
 
 #[test]

@@ -6,17 +6,26 @@ mod crashes;
 pub(super) mod flaw;
 mod machine;
 mod model;
+mod plans;
 mod sources;
 
 use std::ffi::OsString;
 use std::fs;
+use std::path::PathBuf;
 
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
 use tempfile::TempDir;
 
 use self::machine::{INTERVAL, Machine, START_SECONDS};
+use super::advice::Advice;
+use super::facts::Options;
+use super::inspect::Inspection;
+use super::plan::Plan;
 use super::*;
-use crate::backup::{Directory, Restore, Retention, Schedule};
+use crate::backup::{Backup, Catalog, Directory, Restore, Retention, Schedule, Target as _};
+use crate::journal::Repair;
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -61,6 +70,27 @@ fn flip(path: &Path, offset: usize) {
     let mut bytes = fs::read(path).unwrap();
     bytes[offset] ^= 1;
     fs::write(path, bytes).unwrap();
+}
+
+/// The stages of `game restore` without arguments, for a known genesis.
+impl Restorer<'_> {
+    fn restore(&self, genesis: &Genesis, keypair: &Keypair) -> Result<Restored, Refusal> {
+        let (inspection, mut plan) = self.prepare(genesis, keypair)?;
+        inspection.execute(&mut plan)?;
+        Ok(plan.restored)
+    }
+
+    fn prepare<'a>(
+        &'a self,
+        genesis: &Genesis,
+        keypair: &'a Keypair,
+    ) -> Result<(Inspection<'a>, Plan), Refusal> {
+        let inspection = self.inspect(genesis.clone(), keypair, None)?;
+        let plan = plan::plan(&inspection.facts, &Options::default());
+        let plan = plan.map_err(|objection| Refusal::Usage(format!("{objection:?}").into()))?;
+        inspection.check(&plan)?;
+        Ok((inspection, plan))
+    }
 }
 
 /// A stopped validator with its local backups.
@@ -140,12 +170,16 @@ impl Game {
     }
 
     fn problem(&self) -> Option<Problem> {
-        self.restorer().advise(Key::Open(&self.machine.keypair)).unwrap().problem
+        self.advice().problem
+    }
+
+    fn advice(&self) -> Advice {
+        guide(&self.machine.data_dir, self.now).advise(Key::Open(&self.machine.keypair)).unwrap()
     }
 
     fn restore(&self) -> Effect {
         let Machine { genesis, keypair, .. } = &self.machine;
-        self.restorer().restore(genesis, keypair, None, false).unwrap().effect.unwrap()
+        self.restorer().restore(genesis, keypair).unwrap().effect.unwrap()
     }
 
     fn restorer(&self) -> Restorer<'_> {
@@ -238,25 +272,50 @@ fn advice_names_the_backup_of_a_game_that_was_restarted_from_genesis() {
     let backup = game.back_up();
     fs::remove_dir_all(game.machine.journal()).unwrap();
     game.play_to(5);
-    let advice = game.restorer().advise(Key::Open(&game.machine.keypair)).unwrap();
-    assert_eq!((advice.problem, advice.stray), (None, Some((game.target.place(), backup))));
+    let advice = game.advice();
+    assert_eq!((advice.problem, advice.survey.stray), (None, Some((game.target.place(), backup))));
 }
 
 #[test]
-fn dry_run_fails_if_a_file_cannot_be_restored() {
+fn file_that_cannot_be_read_or_written_stops_a_restore_before_any_change() {
     let mut game = Game::at_height(5);
     game.machine.data_dir.write("group-link", b"secret\n").unwrap();
     game.back_up();
     let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+    let (guide, request) = (guide(data_dir, game.now), Request::default());
     for name in ["group-link", "genesis"] {
         let path = data_dir.directory().join(name);
         fs::remove_file(&path).unwrap();
-        fs::create_dir(&path).unwrap();
-        let restore = |dry_run| game.restorer().restore(genesis, keypair, None, dry_run);
-        assert!(restore(true).is_err() && restore(false).is_err(), "{name}");
-        fs::remove_dir(&path).unwrap();
-        assert_eq!([true, false].map(|dry_run| restore(dry_run).unwrap().files), [[name], [name]]);
+        for (obstacle, verb) in [(path.clone(), "read"), (files::unfinished(&path), "write")] {
+            fs::create_dir(&obstacle).unwrap();
+            for refused in [guide.preview(keypair, request), guide.restore(keypair, request)] {
+                let text = refused.unwrap_err().to_string();
+                assert!(text.starts_with(&format!("cannot {verb} {}: ", path.display())), "{text}");
+            }
+            fs::remove_dir(&obstacle).unwrap();
+        }
+        assert_eq!(guide.preview(keypair, request).unwrap().restored.files, [name]);
+        assert_eq!(game.restorer().restore(genesis, keypair).unwrap().files, [name]);
     }
+}
+
+#[test]
+fn advice_names_what_cannot_be_read() {
+    let mut game = Game::at_height(5);
+    game.back_up();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let next = || guide(data_dir, game.now).next(Key::Open(keypair)).unwrap();
+    let genesis = data_dir.genesis_path();
+    remember_target(data_dir, &genesis.with_file_name("absent")).unwrap();
+    assert!(next().warnings.is_empty());
+    remember_target(data_dir, &genesis).unwrap();
+    let expected = format!("cannot read {}: ", genesis.display());
+    assert!(next().warnings[0].to_string().contains(&expected));
+
+    fs::remove_file(&genesis).unwrap();
+    fs::create_dir(&genesis).unwrap();
+    let advice = next().to_string();
+    assert!(advice.starts_with(&format!("a file of the game cannot be read.\n{expected}")));
 }
 
 #[test]

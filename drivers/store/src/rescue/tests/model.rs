@@ -427,8 +427,7 @@ impl Model {
         let before = machine.stored_tip();
         let was_unused = journal::is_unused(&machine.journal()).unwrap();
         let restorer = Restorer::new(data_dir, Some(&self.target), self.now);
-        let Some(restored) = self.unless_full(restorer.restore(genesis, keypair, None, false))
-        else {
+        let Some(restored) = self.unless_full(restorer.restore(genesis, keypair)) else {
             return;
         };
         if was_unused {

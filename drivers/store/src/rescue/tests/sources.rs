@@ -40,7 +40,21 @@ fn import_key(home: &DataDir, game: &Machine, existing: ExistingKey) -> Result<(
     guide(home, NOW).import_key(&phrase::of(&game.keypair.seed()), 0, None, existing).map(drop)
 }
 
+/// `game restore`, or its dry run.
+type Restoring = fn(&Guide<'_>, &Keypair, Request<'_>) -> Result<Report, Refusal>;
+const RESTORE: Restoring = |guide, keypair, request| guide.restore(keypair, request);
+const PREVIEW: Restoring = |guide, keypair, request| guide.preview(keypair, request);
+
 fn restore(home: &DataDir, path: &Path, request: Request<'_>) -> Result<Report, Refusal> {
+    run(RESTORE, home, path, request)
+}
+
+fn run(
+    command: Restoring,
+    home: &DataDir,
+    path: &Path,
+    request: Request<'_>,
+) -> Result<Report, Refusal> {
     let guide = guide(home, NOW);
     guide.complete_set_aside()?;
     let source = RestoreSource::find(home, path.to_str())?;
@@ -48,7 +62,7 @@ fn restore(home: &DataDir, path: &Path, request: Request<'_>) -> Result<Report, 
     let keypair = Identity::load(key.directory(), None)?.unwrap().keypair;
     let folder = Directory::new(path);
     let target = path.is_dir().then_some(&folder as _);
-    guide.restore(&keypair, Request { target, source: Some(&source), ..request })
+    command(&guide, &keypair, Request { target, source: Some(&source), ..request })
 }
 
 fn height(report: &Report) -> Option<Height> {
@@ -108,8 +122,8 @@ fn every_source_returns_its_last_block_and_stays_unchanged() {
             import_key(&home, &game, ExistingKey::Keep).unwrap();
         }
         let empty = tree(home.directory());
-        for dry_run in [true, false] {
-            let report = restore(&home, &path, Request { dry_run, ..Request::default() }).unwrap();
+        for (command, dry_run) in [(PREVIEW, true), (RESTORE, false)] {
+            let report = run(command, &home, &path, Request::default()).unwrap();
             assert_eq!(height(&report), Some(expected), "{path:?}");
             assert_eq!(tree(home.directory()) == empty, dry_run);
             assert_eq!(commands(&report.next, &Purpose::Continue).len(), usize::from(!dry_run));
@@ -129,7 +143,7 @@ fn later_copy_below_a_folder_of_backups_is_reported() {
         let older = back_up(&game, &usb, 1);
         let home = DataDir::new(&root.path().join("new"));
         import_key(&home, &game, ExistingKey::Keep).unwrap();
-        let trial = restore(&home, &usb, Request { dry_run: true, ..Request::default() }).unwrap();
+        let trial = run(PREVIEW, &home, &usb, Request::default()).unwrap();
         assert_eq!(commands(&trial.warnings, &Purpose::Restore), []);
         play(&mut game, 1);
         if !is_data_directory {
@@ -193,7 +207,7 @@ fn search_neither_guesses_among_games_nor_copies_a_running_one_nor_lasts() {
     assert_eq!(tree(home.directory()), []);
 
     (0..60).for_each(|name| fs::create_dir(disk.join(name.to_string())).unwrap());
-    assert!(RestoreSource::find(&home, disk.to_str()).unwrap().is_partial());
+    assert!(RestoreSource::find(&home, disk.to_str()).unwrap().is_partial);
 }
 
 #[test]
@@ -222,12 +236,11 @@ fn backup_restore_marks_a_game_before_it_writes_the_journal() {
     let (chain, target) = ([back_up(&real, &usb, 1)], Directory::new(&usb));
     let home = DataDir::new(&root.path().join("new"));
     import_key(&home, &real, ExistingKey::Keep).unwrap();
-    for dry_run in [true, false] {
-        Restorer::new(&home, Some(&target), NOW)
-            .restore_secrets(&real.genesis, &real.keypair, None, Some((&target, &chain)), dry_run)
-            .unwrap();
-        assert_eq!(is_game(&home), !dry_run);
-    }
+    let restorer = Restorer::new(&home, Some(&target), NOW);
+    restorer.check_secrets(&real.genesis, &real.keypair, (&target, &chain)).unwrap();
+    assert!(!is_game(&home));
+    restorer.restore_secrets(&real.genesis, &real.keypair, (&target, &chain)).unwrap();
+    assert!(is_game(&home));
 }
 
 /// Restores `real` from `source` over a mistaken game of `key`, with a kill at each step in turn.
@@ -304,7 +317,10 @@ fn every_start_of_a_mistaken_game_leads_to_the_real_one() {
             let command =
                 Command::RestoreGame(Argument::Target(target.place()), RestoreMode::SetAside);
             assert_eq!(advised(Purpose::RestoreOtherGame), [command]);
-            restore(home, &usb, set_aside).unwrap();
+            let [planned, done] = [PREVIEW, RESTORE]
+                .map(|command| run(command, home, &usb, set_aside).unwrap().summary.to_string());
+            let past = planned.replace("would move", "moved").replace("would restore", "restored");
+            assert_eq!(past, done);
         } else {
             assert_eq!(
                 advised(Purpose::ImportOtherKey),
@@ -334,9 +350,8 @@ fn named_source_with_another_branch_is_always_reported() {
     game.signed.clear();
     play(&mut game, 4);
     back_up(&game, &later, 3);
-    for (path, dry_run) in [(&*later, true), (&*later, false), (old.directory(), false)] {
-        let report =
-            restore(&game.data_dir, path, Request { dry_run, ..Request::default() }).unwrap();
+    for (path, command) in [(&*later, PREVIEW), (&*later, RESTORE), (old.directory(), RESTORE)] {
+        let report = run(command, &game.data_dir, path, Request::default()).unwrap();
         let switches = commands(&report.warnings, &Purpose::SwitchBranch);
         let [Command::RestoreBackup { place, name, .. }] = &switches[..] else {
             panic!("{report:?}")

@@ -1,16 +1,13 @@
-//! `game restore`, and what the other commands that replace a journal share with it.
+//! `game restore`.
 
 use std::path::Path;
 
 use bitcraps_host::Identity;
 use bitcraps_host::api::night_records;
-use bitcraps_host::backup::{self, Target};
-use bitcraps_host::journal::Origin;
+use bitcraps_host::backup;
 use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{Report, Request, RestoreSource, Restorer, stored_addresses};
-use bitcraps_protocol::chain::Genesis;
+use bitcraps_host::rescue::{Report, Request, RestoreSource, stored_addresses};
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::backup::unix_seconds;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::data_dir::layout::NIGHT_RECORDS;
@@ -22,7 +19,7 @@ use crate::cli::args::game::GameRestore;
 use crate::cli::exit::Usage;
 use crate::cli::operate::backup::identity;
 use crate::cli::operate::backup_wait;
-use crate::cli::output::{Output, aside};
+use crate::cli::output::Output;
 
 /// The result of `game restore`.
 #[derive(Debug, Serialize)]
@@ -74,9 +71,12 @@ pub(crate) async fn run(
         fetched = friends::fetch(&mut source, link, peers, &keypair).await?;
     }
     let (target, link) = (target.as_deref(), link.as_ref());
-    let request = Request { target, source: Some(&source), link, take_back, set_aside, dry_run };
+    let request = Request { target, source: Some(&source), link, take_back, set_aside };
     let was_moved = data_dir.moved_marker().exists();
-    let mut report = advice::consult(config, |guide| guide.restore(&keypair, request))?;
+    let mut report = advice::consult(config, |guide| match dry_run {
+        true => guide.preview(&keypair, request),
+        false => guide.restore(&keypair, request),
+    })?;
     // The friend may be gone by the time that `host` starts.
     if !dry_run && !fetched.records.is_empty() && night_records::add(&data_dir, fetched.records)? {
         report.restored.files.retain(|file| file != NIGHT_RECORDS);
@@ -84,8 +84,8 @@ pub(crate) async fn run(
     }
     report.warnings.extend(fetched.warnings.into_iter().map(Into::into));
     advice::warn(&report.warnings);
-    let mut view = View::of(&report, &data_dir, dry_run);
-    view.changed |= was_moved != data_dir.moved_marker().exists();
+    let mut view = View::of(&report, &data_dir);
+    view.changed = !dry_run && (view.changed || was_moved != data_dir.moved_marker().exists());
     output.answer(&view, || report.summary.and(report.next).to_string())
 }
 
@@ -116,38 +116,11 @@ fn choose_key(
     }
 }
 
-/// Runs `replace`, which writes the genesis and the journal of `backup restore`, and restores the
-/// rest of the node around it.
-pub(crate) fn with_secrets(
-    config: &Settings,
-    (target, chain, genesis, keypair): (&dyn Target, &[backup::Backup], &Genesis, &Keypair),
-    dry_run: bool,
-    replace: impl FnOnce() -> anyhow::Result<()>,
-) -> anyhow::Result<()> {
-    let data_dir = DataDir::new(&config.data_dir.value);
-    let restorer = Restorer::new(&data_dir, Some(target), unix_seconds());
-    // The keys come first, so that a crash cannot leave a public network behind.
-    restorer.restore_secrets(genesis, keypair, None, Some((target, chain)), dry_run)?;
-    replace()?;
-    if dry_run {
-        return Ok(());
-    }
-    restorer.mark_game(genesis, Origin { network: genesis.network(), peer: keypair.peer() })?;
-    let notice = advice::consult(config, |guide| guide.after_replacement(keypair, target))?;
-    advice::warn(&notice.warnings);
-    aside(&notice.to_string());
-    Ok(())
-}
-
 impl View {
-    fn of(
-        Report { restored, warnings, next, .. }: &Report,
-        data_dir: &DataDir,
-        dry_run: bool,
-    ) -> Self {
+    fn of(Report { restored, warnings, next, .. }: &Report, data_dir: &DataDir) -> Self {
         let effect = restored.effect.as_ref();
         Self {
-            changed: !dry_run && (effect.is_some() || !restored.files.is_empty()),
+            changed: effect.is_some() || !restored.files.is_empty(),
             height: effect.map(|effect| effect.height.0),
             time_ms: effect.map(|effect| effect.time.as_millis()),
             lost_blocks: effect.map_or(0, |effect| effect.lost_blocks),

@@ -12,6 +12,7 @@ use bitcraps_host::backup::{
 };
 use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
+use bitcraps_host::rescue::Restorer;
 use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
@@ -26,7 +27,7 @@ use self::attachment::AttachmentView;
 use super::{backup_wait, key};
 use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
-use crate::cli::host::{advice, rescue};
+use crate::cli::host::advice;
 use crate::cli::output::{Output, aside, grouped};
 
 #[derive(Debug, Serialize)]
@@ -92,24 +93,31 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             let keypair = identity(&data_dir)?.keypair;
             let _lock = Lock::take(data_dir.directory())?;
             let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
-            data_dir.check_network(intact.verified.genesis.network())?;
+            let genesis = &intact.verified.genesis;
+            data_dir.check_network(genesis.network())?;
             let backups = (&*target, &intact.chain[..]);
             let plan = Restore::plan(data_dir.directory(), backups, &keypair, replace)?;
-            let genesis = &intact.verified.genesis;
-            let source = (&*target, &intact.chain[..], genesis, &keypair);
-            rescue::with_secrets(config, source, dry_run, || {
-                // An existing genesis is the same, and may be a file that is mounted read-only.
-                if !data_dir.has_genesis() {
-                    data_dir.check_write("genesis")?;
-                    if !dry_run {
-                        data_dir.adopt(genesis)?;
-                    }
-                }
-                if !dry_run {
-                    plan.run()?;
-                }
-                print_verified(&intact, (&*target, &keypair), Some(&plan), !dry_run, output)
-            })
+            // An existing genesis is the same, and may be a file that is mounted read-only.
+            if !data_dir.has_genesis() {
+                data_dir.check_write("genesis")?;
+            }
+            let restorer = Restorer::new(&data_dir, Some(&*target), unix_seconds());
+            if dry_run {
+                advice::consult(config, |_| restorer.check_secrets(genesis, &keypair, backups))?;
+                return print_verified(&intact, (&*target, &keypair), Some(&plan), false, output);
+            }
+            advice::consult(config, |_| restorer.restore_secrets(genesis, &keypair, backups))?;
+            if !data_dir.has_genesis() {
+                data_dir.adopt(genesis)?;
+            }
+            plan.run()?;
+            print_verified(&intact, (&*target, &keypair), Some(&plan), true, output)?;
+            restorer.mark_game(genesis, &keypair)?;
+            let next =
+                advice::consult(config, |guide| guide.after_replacement(&keypair, &*target))?;
+            advice::warn(&next.warnings);
+            aside(&next.to_string());
+            Ok(())
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
             let target = target_of(config, &target)?;

@@ -1,9 +1,8 @@
 //! The `.files` that turn up after a restore has used their blocks.
 
 use super::*;
-use crate::files::quota::{CHANGES, FREE};
 use crate::rescue::tests::guide;
-use crate::rescue::{Restored, keep_settings};
+use crate::rescue::{Refusal, Restored, keep_settings};
 
 const SETTINGS: [&str; 3] = ["group-terms", "peers", "game-backups.other"];
 
@@ -52,12 +51,12 @@ impl OldCopy {
     }
 
     fn restore(&self) -> Restored {
-        self.try_restore(false).unwrap()
+        self.try_restore().unwrap()
     }
 
-    fn try_restore(&self, dry_run: bool) -> Option<Restored> {
+    fn try_restore(&self) -> Result<Restored, Refusal> {
         let Machine { genesis, keypair, .. } = &self.game.machine;
-        self.game.restorer().restore(genesis, keypair, None, dry_run).ok()
+        self.game.restorer().restore(genesis, keypair)
     }
 
     /// Returns the contents of `nights` and the [`SETTINGS`].
@@ -82,7 +81,8 @@ fn each_newer_copy_replaces_the_files_but_keeps_edits() {
     assert!(copy.restore().are_files_stale);
     assert_eq!(copy.texts(), "7 7 edited ");
     copy.find_files(9);
-    let planned = copy.try_restore(true).unwrap().files;
+    let Machine { genesis, keypair, .. } = &copy.game.machine;
+    let planned = copy.game.restorer().prepare(genesis, keypair).unwrap().1.restored.files;
     assert_eq!(copy.texts(), "7 7 edited ");
     let restored = copy.restore();
     assert_eq!((restored.files, restored.are_files_stale), (planned, false));
@@ -121,7 +121,7 @@ fn later_files_of_the_same_height_are_used() {
     let new = DataDir::new(home.path());
     let Machine { genesis, keypair, .. } = &copy.game.machine;
     let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
-    let is_stale = || restorer.restore(genesis, keypair, None, false).unwrap().are_files_stale;
+    let is_stale = || restorer.restore(genesis, keypair).unwrap().are_files_stale;
     assert!(is_stale());
     fs::rename(path.with_extension("lost"), path).unwrap();
     assert!(!is_stale() && home.path().join("key-copies.off").exists());
@@ -138,7 +138,7 @@ fn backup_of_the_stale_files_does_not_hide_the_overdue_ones() {
     let new = DataDir::new(home.path());
     let Machine { genesis, keypair, .. } = &copy.game.machine;
     let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
-    restorer.restore(genesis, keypair, None, false).unwrap();
+    restorer.restore(genesis, keypair).unwrap();
     assert_eq!(new.read("nights").unwrap().unwrap(), "9");
 
     copy.restore();
@@ -160,7 +160,7 @@ fn record_of_an_earlier_restore_does_not_hide_later_files() {
     let new = DataDir::new(home.path());
     let Machine { genesis, keypair, .. } = &copy.game.machine;
     let restorer = Restorer::new(&new, Some(&copy.game.target), copy.game.now);
-    let is_stale = || restorer.restore(genesis, keypair, None, false).unwrap().are_files_stale;
+    let is_stale = || restorer.restore(genesis, keypair).unwrap().are_files_stale;
     let text = |name| new.read(name).unwrap().unwrap();
     assert!(is_stale());
     fs::rename(path.with_extension("lost"), path).unwrap();
@@ -168,7 +168,7 @@ fn record_of_an_earlier_restore_does_not_hide_later_files() {
     assert_eq!(["nights", "group-terms"].map(text), ["12"; 2]);
 
     copy.find_files(9);
-    assert!(restorer.restore(genesis, keypair, None, false).unwrap().files.is_empty());
+    assert!(restorer.restore(genesis, keypair).unwrap().files.is_empty());
 }
 
 #[test]
@@ -190,12 +190,9 @@ fn killed_restore_can_be_repeated_with_later_backups() {
         let new = DataDir::new(home.path());
         let restore = |game: &Game| {
             let Machine { genesis, keypair, .. } = &game.machine;
-            Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false)
+            Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair)
         };
-        CHANGES.set(Some(*changes));
-        let is_killed = restore(&game).is_err();
-        CHANGES.set(Some(usize::MAX));
-        FREE.set(usize::MAX);
+        let is_killed = fails_after(*changes, || restore(&game));
         fs::rename(path.with_extension("lost"), path).unwrap();
         back_up(&mut game, 9);
         assert!(!restore(&game).unwrap().are_files_stale);
@@ -233,10 +230,7 @@ fn repetition_completes_a_restore_that_is_killed_at_any_step() {
         let copy = OldCopy::new();
         let kills = [None, Some(7), Some(9)].map(|found| {
             found.into_iter().for_each(|height| copy.find_files(height));
-            CHANGES.set(Some(*changes));
-            let is_killed = copy.try_restore(false).is_none();
-            CHANGES.set(Some(usize::MAX));
-            FREE.set(usize::MAX);
+            let is_killed = fails_after(*changes, || copy.try_restore());
             copy.restore();
             is_killed
         });
@@ -252,8 +246,7 @@ fn backup_restore_warns_until_it_finds_the_files() {
     let copy = OldCopy::restored();
     let Game { machine: Machine { data_dir, genesis, keypair, .. }, target, now, .. } = &copy.game;
     let warns = || {
-        let basis = Some((target as &dyn Target, &copy.backups[..]));
-        copy.game.restorer().restore_secrets(genesis, keypair, None, basis, false).unwrap();
+        copy.game.restorer().restore_secrets(genesis, keypair, (target, &copy.backups)).unwrap();
         let notice = guide(data_dir, *now).after_replacement(keypair, target).unwrap();
         notice.warnings.iter().any(|it| it.to_string().contains("came without their `.files`"))
     };

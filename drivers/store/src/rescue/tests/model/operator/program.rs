@@ -182,7 +182,6 @@ impl Program {
             link,
             take_back: mode == RestoreMode::TakeBack,
             set_aside: mode == RestoreMode::SetAside,
-            dry_run: false,
         };
         let keypair = identity(guide)?;
         self.interrupt();
@@ -288,10 +287,10 @@ impl Program {
         let plan = Restore::plan(data_dir.directory(), basis, &keypair, replace)?;
         let restorer = Restorer::new(data_dir, Some(target), self.now);
         self.interrupt();
-        restorer.restore_secrets(genesis, &keypair, None, Some(basis), false)?;
+        restorer.restore_secrets(genesis, &keypair, basis)?;
         data_dir.adopt(genesis)?;
         plan.run()?;
-        restorer.mark_game(genesis, named.origin)?;
+        restorer.mark_game(genesis, &keypair)?;
         let notice = guide.after_replacement(&keypair, target)?;
         Ok(with_warnings(&notice.warnings, notice.message()))
     }

@@ -1,0 +1,451 @@
+//! Reads a stopped node's data directory and its backups into [`Facts`]. It changes nothing.
+
+use std::cmp::Reverse;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::Record;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::node::Node;
+
+use super::blocks::{self, Source};
+use super::facts::{BOT_KEYS, Basis, Facts, GENESIS, Journal, Occupant, Role, Snapshot};
+use super::merge::{Dating, is_certain, settings};
+use super::moving::importing_height;
+use super::stale::{Rank, Stale};
+use super::{Problem, highest_block, is_game, markers, set_aside};
+use crate::backup::attachment::{Attachment, NETWORK_KEYS};
+use crate::backup::{self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable};
+use crate::data_dir::DataDir;
+use crate::data_dir::layout::{self, Scope};
+use crate::history;
+use crate::journal::{self, Aside, JournalError, Loss, Origin, Recovery, Scanner, Tip, tips};
+
+/// A stopped node's data directory, with the targets that may hold its backups.
+#[derive(Debug)]
+pub struct Restorer<'a> {
+    pub(super) data_dir: &'a DataDir,
+    /// The current time, in Unix seconds.
+    pub(super) now: u64,
+    pub(super) local: Directory,
+    pub(super) configured: Option<&'a dyn Target>,
+    /// The further folders of a [`RestoreSource`](super::RestoreSource).
+    pub(super) found: &'a [Directory],
+    /// The directory to which the game was last backed up, if it is there and not configured, or
+    /// the reason why it cannot be read.
+    pub(super) remembered: Option<Result<Directory, String>>,
+}
+
+/// The facts of a game, with what is needed to execute a plan for them.
+pub(super) struct Inspection<'a> {
+    pub(super) facts: Facts,
+    pub(super) restorer: &'a Restorer<'a>,
+    pub(super) genesis: Genesis,
+    pub(super) keypair: &'a Keypair,
+    /// The records behind the facts' effect.
+    pub(super) source: Option<Source<'a>>,
+}
+
+impl<'a> Restorer<'a> {
+    /// Returns the restorer of `data_dir` with its `configured` target. `now` is in Unix seconds.
+    pub fn new(data_dir: &'a DataDir, configured: Option<&'a dyn Target>, now: u64) -> Self {
+        let named = configured.and_then(|target| std::path::absolute(target.place()).ok());
+        let open = |place: String| match fs::read_dir(&place) {
+            _ if markers::is_bucket(&place) || named.as_deref() == Some(Path::new(&place)) => None,
+            Ok(_) => Some(Ok(Directory::new(Path::new(&place)))),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => Some(Err(BackupError::io(&place, "read")(error).to_string())),
+        };
+        let remembered = backup::location::remembered(data_dir).and_then(open);
+        let local = Directory::new(&data_dir.game_backups());
+        Self { data_dir, now, local, configured, found: &[], remembered }
+    }
+
+    /// Returns the targets that the operator has named.
+    pub(super) fn named(&self) -> Vec<&dyn Target> {
+        self.configured.into_iter().chain(self.found.iter().map(|folder| folder as _)).collect()
+    }
+
+    /// Returns all targets, with the game's own backups first.
+    pub(super) fn targets(&self) -> Vec<&dyn Target> {
+        let remembered = self.remembered.iter().flatten().map(|folder| folder as _);
+        [&self.local as &dyn Target].into_iter().chain(self.named()).chain(remembered).collect()
+    }
+
+    /// Returns the genesis of the data directory, or else that in the key's most recent readable
+    /// backup. If there is a journal, only its network is considered.
+    pub(super) fn genesis(&self, keypair: &Keypair) -> Result<Option<Genesis>, BackupError> {
+        if let Ok(genesis) = self.data_dir.genesis() {
+            return Ok(Some(genesis));
+        }
+        let own = journal::origin(&journal::directory(self.data_dir.directory()))?;
+        let fits = |origin: Origin| own.is_none_or(|own| own == origin);
+        let unwanted = set_aside::networks(self.data_dir);
+        let is_wanted = |origin: Origin| fits(origin) && !unwanted.contains(&origin.network);
+        match backed_up_genesis(&self.targets(), keypair, is_wanted)? {
+            None if !unwanted.is_empty() => backed_up_genesis(&self.targets(), keypair, fits),
+            found => Ok(found),
+        }
+    }
+
+    /// Inspects the game of `genesis` and its best chain, as if the `occupant` had already left.
+    pub(super) fn inspect(
+        &'a self,
+        genesis: Genesis,
+        keypair: &'a Keypair,
+        occupant: Option<Occupant>,
+    ) -> Result<Inspection<'a>, Unusable> {
+        let mut inspection = self.inspect_directory(genesis, keypair, occupant)?;
+        let mut catalogs = inspection.catalogs()?;
+        let site = inspection.facts.site(self.data_dir);
+        let found = blocks::find(&site, &inspection.genesis, keypair, &mut catalogs)?;
+        let (effect, source) = found.unzip();
+        let hosts = effect.as_ref().is_some_and(|effect| effect.role.hosts);
+        let basis = match &source {
+            Some(Source::Backups(splice)) => Some((splice.target, &splice.chain[..])),
+            Some(Source::Journal(_)) | None => None,
+        };
+        inspection.read_copies(&catalogs, basis, hosts)?;
+        inspection.facts.effect = effect;
+        Ok(Inspection { source, ..inspection })
+    }
+
+    /// Inspects the game for a chain of backups that the operator has chosen.
+    pub(super) fn inspect_backups(
+        &'a self,
+        genesis: &Genesis,
+        keypair: &'a Keypair,
+        (target, chain): (&dyn Target, &[Backup]),
+    ) -> Result<Inspection<'a>, BackupError> {
+        let mut inspection = self.inspect_directory(genesis.clone(), keypair, None)?;
+        // The backups of larger networks are too costly to read once more.
+        let hosts = is_founder(genesis, keypair.peer())
+            && !inspection.facts.is_game
+            && journal::start(genesis, Records::open(target, chain, keypair))
+                .is_ok_and(|node| Role::of(&node, keypair.peer()).hosts);
+        inspection.read_copies(&inspection.catalogs()?, Some((target, chain)), hosts)?;
+        Ok(inspection)
+    }
+
+    /// Inspects the data directory without any backups.
+    pub(super) fn inspect_directory(
+        &'a self,
+        genesis: Genesis,
+        keypair: &'a Keypair,
+        occupant: Option<Occupant>,
+    ) -> Result<Inspection<'a>, JournalError> {
+        let names = layout::attached().map(|(name, _)| name);
+        let mut facts = self.read_files(names, occupant);
+        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        facts.journal = Journal::read(&facts.site(self.data_dir), &genesis, origin)?;
+        facts.genesis = genesis.encode();
+        Ok(Inspection { facts, restorer: self, genesis, keypair, source: None })
+    }
+
+    /// Reads the files `names`, the genesis and a bot's keys, unless the `occupant` takes them.
+    pub(super) fn read_files(
+        &self,
+        names: impl IntoIterator<Item = String>,
+        occupant: Option<Occupant>,
+    ) -> Facts {
+        let mut facts = Facts { occupant, ..Facts::default() };
+        for name in names.into_iter().chain([GENESIS, BOT_KEYS].map(str::to_owned)) {
+            let path = self.data_dir.directory().join(&name);
+            let content = match fs::read(&path) {
+                _ if facts.occupant.as_ref().is_some_and(|other| other.takes(&name)) => continue,
+                Ok(content) => content,
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                Err(error) => {
+                    let error = BackupError::at(&path, "read")(error);
+                    let advice =
+                        "check its permissions, or move it away so that a restore can replace it";
+                    facts.unreadable.insert(name.clone(), format!("{error}; {advice}"));
+                    Vec::new()
+                }
+            };
+            facts.files.0.insert(name, content);
+        }
+        let site = facts.site(self.data_dir);
+        Facts { is_genesis_intact: site.genesis().is_ok(), is_game: is_game(&site), ..facts }
+    }
+}
+
+impl<'a> Inspection<'a> {
+    pub(super) fn origin(&self) -> Origin {
+        Origin { network: self.genesis.network(), peer: self.keypair.peer() }
+    }
+
+    fn catalogs(&self) -> Result<Vec<Catalog<'a>>, BackupError> {
+        let Self { restorer, keypair, .. } = *self;
+        // The local backups leave with an occupant.
+        let targets = restorer.targets().into_iter().skip(self.facts.occupant.iter().count());
+        let origin = self.origin();
+        let open = |target| Catalog::open_with_key(target, origin, Some(keypair), restorer.now);
+        targets.map(open).collect()
+    }
+
+    /// Reads the copies of the files, and what shows their age. `basis` is the chain of backups
+    /// that is about to replace the journal, and `hosts` whether the key has a game in it.
+    fn read_copies(
+        &mut self,
+        catalogs: &[Catalog<'_>],
+        basis: Option<(&dyn Target, &[Backup])>,
+        hosts: bool,
+    ) -> Result<(), BackupError> {
+        let (data_dir, origin, keypair) = (self.restorer.data_dir, self.origin(), self.keypair);
+        let (facts, directory) = (&mut self.facts, journal::directory(data_dir.directory()));
+        for catalog in catalogs {
+            facts.copies.extend(attachments(catalog, keypair, usize::MAX)?);
+        }
+        facts.copies.sort_by_key(|(rank, _)| Reverse(*rank));
+        if facts.occupant.is_none() {
+            facts.files_height = files_height(data_dir, origin, &facts.journal, &catalogs[0]);
+        }
+        let blocks = |(target, chain)| tips(Records::open(target, chain, keypair));
+        if let Some((target, chain @ [.., last])) = basis {
+            let (place, is_dated) = (target.place(), facts.files_height > Height(0));
+            facts.basis = Some(Basis {
+                rank: (last.newest, last.created),
+                files: first_intact(target, chain.iter().rev(), keypair)?,
+                is_fork: is_dated && Loss::of(&directory, origin, blocks((target, chain)))?.is_fork,
+                hosts,
+                target: (!markers::is_local(data_dir, &place)).then(|| markers::full_place(&place)),
+            });
+            // An interrupted import or restore leaves files without the blocks that date them.
+            if !is_dated {
+                let imported = importing_height(data_dir).map(|height| (height, u64::MAX));
+                facts.files_origin =
+                    imported.or_else(|| files_origin(&facts.files, catalogs, keypair));
+            }
+        }
+        let Some(stale) = Dating::of(facts).stale else { return Ok(()) };
+        facts.overdue = match basis {
+            Some(basis) => overdue(&stale, catalogs, blocks(basis), keypair)?,
+            None => overdue(&stale, catalogs, tips(Scanner::open(&directory, origin)?), keypair)?,
+        };
+        Ok(())
+    }
+}
+
+impl Facts {
+    /// Returns the directory that stands for `data_dir`. After an occupant has left, that is as
+    /// empty as the occupant's new place, which does not exist yet.
+    fn site(&self, data_dir: &DataDir) -> DataDir {
+        self.occupant.as_ref().map_or(data_dir.clone(), |occupant| DataDir::new(occupant.place()))
+    }
+}
+
+impl Occupant {
+    pub(super) fn place(&self) -> &Path {
+        let (Self::Game { place, .. } | Self::Network { place, .. }) = self;
+        place
+    }
+
+    /// Returns whether the file `name` leaves with it.
+    pub(super) fn takes(&self, name: &str) -> bool {
+        let scope = layout::find(name).map_or(Scope::Network, |row| row.scope);
+        match self {
+            Self::Game { .. } => scope != Scope::Directory || set_aside::OF_KEY.contains(&name),
+            Self::Network { .. } => scope == Scope::Network,
+        }
+    }
+}
+
+impl Journal {
+    pub(super) fn read(
+        data_dir: &DataDir,
+        genesis: &Genesis,
+        origin: Origin,
+    ) -> Result<Self, JournalError> {
+        let directory = journal::directory(data_dir.directory());
+        let mut found = Self { height: highest_block(&directory, origin)?, ..Self::default() };
+        for path in Aside::Damaged.list(&directory)? {
+            match highest_block(&path, origin) {
+                Ok(height) => found.earlier_height = found.earlier_height.max(height),
+                // It must not stop a game whose journal works.
+                Err(error) => found.unreadable.push(error.to_string()),
+            }
+        }
+        let is_prepared = || journal::is_prepared_for(&directory, origin.peer).unwrap_or_default();
+        if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
+            found.problem = Some(Problem::Damaged);
+        } else if journal::origin(&directory)?.is_none() && !is_prepared() {
+            found.problem = Some(Problem::Missing);
+        } else if found.height > Height(0) {
+            found.voteless = voteless_role(data_dir, genesis, origin)?;
+        } else if Recovery::open(&directory, origin)?.opened().journal_lost {
+            found.problem = Some(Problem::Empty);
+        }
+        Ok(found)
+    }
+}
+
+impl Role {
+    pub(super) fn of(node: &Node, peer: PeerId) -> Self {
+        let endpoints = node.validator_endpoints();
+        let validators = endpoints.contains_key(&peer).then_some(endpoints.len());
+        Self { validators, hosts: node.state().game(&peer).is_some() }
+    }
+}
+
+/// Returns the key's role if the journal has blocks, but replaces a lost one and has no vote since.
+pub(super) fn voteless_role(
+    data_dir: &DataDir,
+    genesis: &Genesis,
+    origin: Origin,
+) -> Result<Option<Role>, JournalError> {
+    let directory = journal::directory(data_dir.directory());
+    let mut recovery = Recovery::open(&directory, origin)?;
+    let is_vote = |record: Record| {
+        matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Vote(_) | Entry::Overridden))
+    };
+    if !recovery.opened().journal_lost || recovery.any(is_vote) {
+        return Ok(None);
+    }
+    let node = trial_node(genesis, Recovery::open(&directory, origin)?);
+    Ok(node.filter(|node| node.header().height.0 > 0).map(|node| Role::of(&node, origin.peer)))
+}
+
+/// Starts a node from the blocks of a journal, without its votes.
+pub(super) fn trial_node(genesis: &Genesis, records: Recovery) -> Option<Node> {
+    let is_chain =
+        |record: &Record| Entry::from_bytes(&record.bytes).is_ok_and(|entry| entry.proves_itself());
+    journal::start(genesis, records.filter(is_chain)).ok()
+}
+
+/// Returns whether `peer` is the only validator of `genesis`.
+pub(super) fn is_founder(genesis: &Genesis, peer: PeerId) -> bool {
+    genesis.validators.iter().all(|card| card.address.peer == peer)
+}
+
+/// Returns the genesis in the key's most recent readable backup that `is_wanted`.
+pub(super) fn backed_up_genesis(
+    targets: &[&dyn Target],
+    keypair: &Keypair,
+    is_wanted: impl Fn(Origin) -> bool,
+) -> Result<Option<Genesis>, BackupError> {
+    for target in targets.iter().copied() {
+        let read = |backup: Backup| {
+            Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
+        };
+        let mut own = backup::list_with_key(target, keypair, None)?.backups;
+        own.retain(|backup| backup.origin.peer == keypair.peer() && is_wanted(backup.origin));
+        // A network without blocks must not hide a game.
+        own.sort_by_key(|backup| backup.newest.0 > 0);
+        if let Some(genesis) = own.into_iter().rev().find_map(read) {
+            return Ok(Some(genesis));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the height that the data directory's files have seen, or 0 if that is unknown.
+fn files_height(data_dir: &DataDir, origin: Origin, own: &Journal, local: &Catalog<'_>) -> Height {
+    let mut height = own.height.max(own.earlier_height);
+    // An old copy that is written over the directory leaves the newer backups in place.
+    if own.height == Height(0) || own.problem == Some(Problem::Damaged) {
+        height = height.max(local.height());
+    }
+    // The index lags, so it cannot show by itself that the files are old.
+    if height > Height(0) {
+        height = height.max(history::indexed_height(data_dir.directory(), origin.network));
+    }
+    height
+}
+
+/// Returns the highest backup whose settings begin with all of the directory's `files`, as they do
+/// after an interrupted restore of that backup.
+fn files_origin(files: &Attachment, catalogs: &[Catalog<'_>], keypair: &Keypair) -> Option<Rank> {
+    let own = settings(files);
+    if own.is_empty() {
+        return None;
+    }
+    // Without a match the files stay, so an attachment that cannot be read does no harm.
+    let read = |(target, backup)| first_intact(target, [backup], keypair).ok().flatten();
+    let mut copies = ranked(catalogs).into_iter().filter_map(read);
+    copies.find(|(_, copy)| settings(copy).starts_with(&own)).map(|(rank, _)| rank)
+}
+
+/// Reads the highest and the most recent intact attachment, among `limit` backups each.
+/// They differ after a restore, which does not undo a rotation of the network's key. If neither has
+/// that key, the node may have lost it, so earlier attachments are searched too.
+pub(super) fn attachments(
+    catalog: &Catalog<'_>,
+    keypair: &Keypair,
+    limit: usize,
+) -> Result<Vec<Snapshot>, BackupError> {
+    let recent = || catalog.backups.iter().rev().take(limit);
+    let mut found = Vec::new();
+    found.extend(first_intact(catalog.target, catalog.ranked().iter().take(limit), keypair)?);
+    found.extend(first_intact(catalog.target, recent(), keypair)?);
+    let has_keys = |(_, files): &Snapshot| files.0.contains_key(NETWORK_KEYS);
+    if !found.is_empty() && !found.iter().any(has_keys) {
+        let mut earlier = recent().skip(1);
+        // An old file that cannot be read must not prevent the restore of a public network.
+        let next = || first_intact(catalog.target, earlier.by_ref(), keypair).ok().flatten();
+        let mut certain = std::iter::from_fn(next).filter(|(_, copy)| is_certain(copy));
+        if !found.iter().any(|(_, copy)| is_certain(copy)) {
+            found.extend(certain.next());
+        }
+        if !found.iter().any(has_keys) {
+            found.extend(certain.find(has_keys));
+        }
+    }
+    Ok(found)
+}
+
+/// Reads the highest attachment that `stale` lacks on the branch of `blocks`.
+fn overdue(
+    stale: &Stale,
+    catalogs: &[Catalog<'_>],
+    blocks: impl Iterator<Item = Tip>,
+    keypair: &Keypair,
+) -> Result<Option<Snapshot>, BackupError> {
+    let mut candidates = ranked(catalogs);
+    candidates.retain(|(_, backup)| stale.lacks((backup.newest, backup.created)));
+    let mut reached = Height(0);
+    for tip in blocks {
+        reached = tip.height;
+        candidates.retain(|(_, backup)| !backup.contradicts(tip));
+        if candidates.is_empty() || reached >= stale.blocks.0 {
+            break;
+        }
+    }
+    for (target, backup) in candidates.into_iter().filter(|(_, backup)| backup.newest <= reached) {
+        let found = first_intact(target, [backup], keypair)?;
+        if found.as_ref().is_some_and(|(_, copy)| !stale.is_shared_by(copy)) {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the backups of all `catalogs` with their targets, highest first.
+fn ranked<'a>(catalogs: &'a [Catalog<'_>]) -> Vec<(&'a dyn Target, &'a Backup)> {
+    let mut all = Vec::new();
+    for catalog in catalogs {
+        all.extend(catalog.backups.iter().map(|backup| (catalog.target, backup)));
+    }
+    all.sort_by_key(|(_, backup)| Reverse((backup.newest, backup.created)));
+    all
+}
+
+/// Reads the first intact attachment of `backups`.
+fn first_intact<'a>(
+    target: &dyn Target,
+    backups: impl IntoIterator<Item = &'a Backup>,
+    keypair: &Keypair,
+) -> Result<Option<Snapshot>, BackupError> {
+    for backup in backups {
+        match Attachment::read(target, backup, keypair) {
+            Ok(Some(files)) => return Ok(Some(((backup.newest, backup.created), files))),
+            Ok(None) | Err(BackupError::Damaged { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
+}

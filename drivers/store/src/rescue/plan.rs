@@ -1,0 +1,263 @@
+//! Decides what a restore writes, from [`Facts`] alone. It does no I/O.
+//!
+//! The order of the writes makes a restore safe in a crash: a repetition completes it, and no state
+//! in between can start as a public game or pass for another node's directory.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use super::facts::{Effect, Facts, GENESIS, Occupant, Options, Role};
+use super::{Problem, merge};
+use crate::backup::attachment::Attachment;
+use crate::data_dir::layout::{
+    BACKUP_TARGET, HOST_OPTIONS, HOST_RULES, NETWORK_KEYS, PRIVACY_UNKNOWN, STALE_FILES,
+};
+
+/// The writes of a restore, in order, and their result.
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) writes: Vec<Write>,
+    pub(super) restored: Restored,
+    /// The files that are written or removed.
+    pub(super) changed: BTreeSet<String>,
+    /// Whether the game comes from friends, and neither they nor a backup have its options.
+    pub(super) lacks_options: bool,
+    /// The files that exist after the writes so far.
+    present: BTreeSet<String>,
+    /// Whether the directory is a game's after those writes.
+    is_game: bool,
+}
+
+/// One change to a data directory. It is durable before the next one begins.
+pub(super) enum Write {
+    /// Moves the occupant away. With `keeps_key`, the directory retains a copy of its key.
+    SetAside { occupant: Occupant, keeps_key: bool },
+    /// Copies the identity from this directory.
+    Identity(PathBuf),
+    /// Creates or replaces a file.
+    File(String, Vec<u8>),
+    /// Removes a file.
+    Remove(String),
+    /// Makes the directory [a game's](super::is_game).
+    GameBackups,
+    /// Replaces the journal.
+    Journal,
+    /// Lets a sole validator vote: it has nobody to ask for its lost votes.
+    AcceptLoss,
+    /// Copies a file without which the game can still start.
+    Extra(String, PathBuf),
+    /// Ends a move. With `forgets_votes`, it first records the loss of the other computer's votes.
+    TakeBack { forgets_votes: bool },
+    /// Records this target in place of one that is absent, as when another computer mounts the same
+    /// disk elsewhere.
+    FollowDisk(String),
+}
+
+/// The result of a restore.
+#[derive(Clone, Debug, Default)]
+pub struct Restored {
+    /// The new state of the journal, unless it is left as it is.
+    pub effect: Option<Effect>,
+    /// The problem with a journal that is left as it is, because nothing can replace it.
+    pub unresolved: Option<Problem>,
+    /// The other files that are written.
+    pub files: Vec<String>,
+    /// Whether the network may have been private, although no key was found.
+    pub is_privacy_unknown: bool,
+    /// Whether the restored blocks are newer than every copy of the other files.
+    pub are_files_stale: bool,
+}
+
+/// The reason why a restore changes nothing.
+#[derive(Debug)]
+pub(super) enum Objection {
+    /// A game would be taken back without the nights on the other computer.
+    NoLaterBackups,
+    /// The link belongs to another game.
+    ForeignLink,
+    /// The game in the directory has to stay, for this reason.
+    Occupied(&'static str),
+    /// A file with this error would be replaced, although it may be the newest copy.
+    Unreadable(String),
+}
+
+/// Plans `game restore`.
+pub(super) fn plan(facts: &Facts, options: &Options) -> Result<Plan, Objection> {
+    if options.takes_back && options.lacks_backups {
+        return Err(Objection::NoLaterBackups);
+    }
+    if options.is_link_foreign {
+        return Err(Objection::ForeignLink);
+    }
+    if let Some(Occupant::Game { obstacle: Some(obstacle), .. }) = facts.occupant {
+        return Err(Objection::Occupied(obstacle));
+    }
+    let mut plan = Plan::new(facts);
+    let unresolved = if facts.effect.is_some() { None } else { facts.journal.problem };
+    plan.restored = Restored { effect: facts.effect.clone(), unresolved, ..Restored::default() };
+    if let Some(occupant) = facts.occupant.clone() {
+        plan.writes.push(Write::SetAside { occupant, keeps_key: options.identity.is_none() });
+    }
+    if unresolved.is_none() {
+        plan.writes.extend(options.identity.clone().map(Write::Identity));
+    }
+    // The keys come first, so that a crash cannot leave a public network behind.
+    plan.merge_files(facts, options.link.as_ref());
+    if !facts.is_genesis_intact && !plan.changed.contains(GENESIS) {
+        plan.restore(GENESIS, facts.genesis.clone());
+    }
+    plan.announce_game(facts);
+    let mut voteless = facts.journal.voteless;
+    if let Some(effect) = &facts.effect {
+        plan.writes.push(Write::Journal);
+        if !effect.keeps_votes {
+            voteless = Some(effect.role);
+        }
+    }
+    if unresolved.is_none() {
+        if voteless.is_some_and(Role::is_sole) {
+            plan.writes.push(Write::AcceptLoss);
+        }
+        plan.mark_game(voteless);
+    }
+    if plan.restored.failure().is_none() {
+        plan.copy_extras(options);
+        if options.takes_back {
+            plan.writes.push(Write::TakeBack { forgets_votes: voteless.is_none() });
+        }
+        // A record that was restored or guessed may name another computer's path.
+        let had_guessed = facts.has(PRIVACY_UNKNOWN) && !facts.has(NETWORK_KEYS);
+        if had_guessed || plan.changed.contains(BACKUP_TARGET) {
+            plan.writes.extend(options.target.clone().map(Write::FollowDisk));
+        }
+    }
+    plan.unless_unreadable(facts).map_err(Objection::Unreadable)
+}
+
+/// Plans the writes that precede the genesis and the journal of `backup restore`. It fails with the
+/// error of an unreadable file that it would replace.
+pub(super) fn before_replacement(facts: &Facts) -> Result<Plan, String> {
+    let mut plan = Plan::new(facts);
+    plan.merge_files(facts, None);
+    plan.announce_game(facts);
+    plan.unless_unreadable(facts)
+}
+
+/// Plans the writes that follow the journal of `backup restore` or an import.
+pub(super) fn after_replacement(facts: &Facts) -> Plan {
+    let mut plan = Plan::new(facts);
+    plan.mark_game(facts.journal.voteless);
+    plan
+}
+
+impl Plan {
+    fn new(facts: &Facts) -> Self {
+        let present = facts.files.0.keys().cloned().collect();
+        Self { present, is_game: facts.is_game, ..Self::default() }
+    }
+
+    fn merge_files(&mut self, facts: &Facts, link: Option<&Attachment>) {
+        let merged = merge::merge(facts, link);
+        for (name, content) in merged.files {
+            // After a crash, `peers` without a genesis would pass for a relay's directory.
+            if name == "peers" && !facts.has(GENESIS) {
+                self.restore(GENESIS, facts.genesis.clone());
+            }
+            self.restore(&name, content);
+        }
+        // After the files and before the journal, so that a repetition completes either.
+        match merged.stale {
+            Some(record) => self.write(STALE_FILES, record.encode()),
+            None => self.remove(STALE_FILES),
+        }
+        self.restored.are_files_stale = merged.are_files_stale;
+        self.restored.is_privacy_unknown = merged.is_privacy_unknown;
+        if !merged.is_privacy_unknown {
+            return self.remove(PRIVACY_UNKNOWN);
+        }
+        if !self.present.contains(PRIVACY_UNKNOWN) {
+            self.write(PRIVACY_UNKNOWN, Vec::new());
+        }
+        // The record of the game's target is missing with the attachments.
+        if let Some(target) = facts.basis.as_ref().and_then(|basis| basis.target.as_ref())
+            && !self.present.contains(BACKUP_TARGET)
+        {
+            self.write(BACKUP_TARGET, format!("{target}\n").into_bytes());
+        }
+    }
+
+    /// Precedes the journal: after a crash, its blocks alone would pass for another node's.
+    fn announce_game(&mut self, facts: &Facts) {
+        if facts.basis.as_ref().is_some_and(|basis| basis.hosts) {
+            self.become_game();
+        }
+    }
+
+    /// Follows the journal, in which the key has the `voteless` role if it was just restored.
+    fn mark_game(&mut self, voteless: Option<Role>) {
+        if voteless.is_some_and(|role| role.hosts) {
+            self.become_game();
+        }
+        // Up to 0.5.0, the backups of other public nodes had no attachment.
+        let has = |name| self.present.contains(name);
+        if !self.is_game && has(PRIVACY_UNKNOWN) && !has(NETWORK_KEYS) {
+            self.remove(BACKUP_TARGET);
+            self.remove(PRIVACY_UNKNOWN);
+        }
+    }
+
+    fn become_game(&mut self) {
+        if !self.is_game {
+            self.is_game = true;
+            self.writes.push(Write::GameBackups);
+        }
+    }
+
+    fn copy_extras(&mut self, options: &Options) {
+        if self.restored.effect.is_none() {
+            return;
+        }
+        self.lacks_options = options.has_friends && !self.present.contains(HOST_OPTIONS);
+        for (name, path) in &options.extras {
+            // A rules file belongs to the options that name it.
+            let is_wanted = name != HOST_RULES || self.lacks_options;
+            if is_wanted && self.present.insert(name.clone()) {
+                self.restored.files.push(name.clone());
+                self.writes.push(Write::Extra(name.clone(), path.clone()));
+            }
+        }
+    }
+
+    /// Writes a file that the report lists.
+    fn restore(&mut self, name: &str, content: Vec<u8>) {
+        self.restored.files.push(name.to_owned());
+        self.write(name, content);
+    }
+
+    fn write(&mut self, name: &str, content: Vec<u8>) {
+        self.present.insert(name.to_owned());
+        self.changed.insert(name.to_owned());
+        self.writes.push(Write::File(name.to_owned(), content));
+    }
+
+    fn remove(&mut self, name: &str) {
+        if self.present.remove(name) {
+            self.changed.insert(name.to_owned());
+            self.writes.push(Write::Remove(name.to_owned()));
+        }
+    }
+
+    fn unless_unreadable(self, facts: &Facts) -> Result<Self, String> {
+        match self.changed.iter().find_map(|name| facts.unreadable.get(name)) {
+            Some(error) => Err(error.clone()),
+            None => Ok(self),
+        }
+    }
+}
+
+impl Restored {
+    /// Returns the problem for which the command fails, although the other files are restored.
+    pub(super) fn failure(&self) -> Option<Problem> {
+        self.unresolved.filter(|problem| matches!(problem, Problem::Missing | Problem::Damaged))
+    }
+}

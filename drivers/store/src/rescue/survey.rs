@@ -1,0 +1,203 @@
+//! The quick inspection behind `status`, `doctor` and every start. It verifies backups only if the
+//! journal has a problem, and a target that cannot be read does not stop it. It changes nothing.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+
+use super::facts::{Journal, Survey, Vacancy};
+use super::inspect::{attachments, is_founder};
+use super::other_game::OtherGame;
+use super::{Move, Problem, Restorer, blocks, elsewhere, is_loss_accepted, merge, set_aside};
+use crate::backup::attachment::NETWORK_KEYS;
+use crate::backup::{self, Backup, BackupError, Catalog, Target, Unusable};
+use crate::files;
+use crate::journal::{self, JournalError, Origin, Scanner, Tip, tips};
+
+/// The number of backups in a target whose attachments a start reads. Each costs a bucket a request.
+const QUICK_SEARCH: usize = 4;
+
+/// The identity, as far as a command can read it.
+#[derive(Clone, Copy, Debug)]
+pub enum Key<'a> {
+    /// There is none.
+    Missing,
+    /// It needs a passphrase, so backups are judged by their names.
+    Sealed(PeerId),
+    /// It can decrypt backups.
+    Open(&'a Keypair),
+}
+
+impl Restorer<'_> {
+    pub(super) fn survey(&self, key: Key<'_>) -> Result<Survey, Unusable> {
+        let mut survey = Survey {
+            facts: self.read_files([NETWORK_KEYS.to_owned()], None),
+            moved: Move::of(self.data_dir),
+            was_played: files::bytes_in(&self.data_dir.game_backups()) > 0,
+            is_loss_accepted: is_loss_accepted(self.data_dir),
+            local: self.local.place(),
+            configured: self.configured.map(|target| target.place()),
+            unreachable: self.remembered.iter().filter_map(|disk| disk.clone().err()).collect(),
+            ..Survey::default()
+        };
+        let (peer, keypair) = match key {
+            Key::Missing => (None, None),
+            Key::Sealed(peer) => (Some(peer), None),
+            Key::Open(keypair) => (Some(keypair.peer()), Some(keypair)),
+        };
+        match (peer, self.data_dir.genesis()) {
+            _ if survey.moved.is_some() => {}
+            (Some(peer), Ok(genesis)) => self.survey_game(&mut survey, &genesis, peer, keypair)?,
+            (None, _) | (_, Err(_)) => self.survey_vacancy(&mut survey, peer)?,
+        }
+        Ok(survey)
+    }
+
+    fn survey_vacancy(&self, survey: &mut Survey, peer: Option<PeerId>) -> Result<(), BackupError> {
+        let directory = journal::directory(self.data_dir.directory());
+        let is_used = survey.facts.is_game
+            || !journal::is_unused(&directory).map_err(BackupError::at(&directory, "read"))?;
+        let is_key_new =
+            peer.is_some_and(|peer| journal::is_prepared_for(&directory, peer).unwrap_or_default());
+        if peer.is_some() && (is_used || !is_key_new) {
+            let own = journal::origin(&directory)?;
+            let is_own = |backup: &Backup| {
+                Some(backup.origin.peer) == peer && own.is_none_or(|own| own == backup.origin)
+            };
+            for target in self.targets() {
+                if backup::list(target)?.backups.iter().any(is_own) {
+                    survey.unverified = Some(target.place());
+                    break;
+                }
+            }
+        }
+        let has_backups = |target| backup::list(target).is_ok_and(|all| !all.backups.is_empty());
+        let is_target_used = !is_used && self.configured.is_some_and(has_backups);
+        survey.vacancy =
+            Some(Vacancy { has_key: peer.is_some(), is_key_new, is_used, is_target_used });
+        Ok(())
+    }
+
+    fn survey_game(
+        &self,
+        survey: &mut Survey,
+        genesis: &Genesis,
+        peer: PeerId,
+        keypair: Option<&Keypair>,
+    ) -> Result<(), Unusable> {
+        let origin = Origin { network: genesis.network(), peer };
+        let mut catalogs = Vec::new();
+        for target in self.targets() {
+            match Catalog::open_with_key(target, origin, keypair, self.now) {
+                Ok(catalog) => catalogs.push(catalog),
+                Err(error) => {
+                    survey.is_configured_unreachable |= survey.configured == Some(target.place());
+                    survey.unreachable.push(error.to_string());
+                }
+            }
+        }
+        let own = Journal::read(self.data_dir, genesis, origin)?;
+        let (height, heights) = (own.height, catalogs.iter().map(Catalog::height));
+        survey.claimed_height = heights.fold(own.earlier_height, Height::max);
+        survey.unreachable.extend_from_slice(&own.unreadable);
+        survey.facts.journal = own;
+        survey.is_founder = is_founder(genesis, peer);
+        if let Some(keypair) = keypair
+            && !merge::has_key(&survey.facts.files)
+        {
+            let read = |catalog| attachments(catalog, keypair, QUICK_SEARCH);
+            survey.facts.copies = catalogs.iter().flat_map(read).flatten().collect();
+            survey.facts.copies.retain(|(_, copy)| merge::has_key(copy));
+        }
+
+        let symptom = survey.symptom();
+        let highest = catalogs.iter().rev().max_by_key(|catalog| catalog.height());
+        let highest = highest.map_or(self.local.place(), |catalog| catalog.target.place());
+        let may_help = survey.claimed_height > Height(0) || symptom == Some(Problem::Damaged);
+        match (symptom, keypair) {
+            (None, _) => {}
+            (Some(_), None) => survey.unverified = may_help.then_some(highest),
+            (Some(_), Some(key)) => {
+                match blocks::find(self.data_dir, genesis, key, &mut catalogs) {
+                    Ok(found) => survey.facts.effect = found.map(|(effect, _)| effect),
+                    // The operator can still choose this journal, and the restore reports the error.
+                    Err(_) if symptom == Some(Problem::Behind) => survey.unverified = Some(highest),
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        let can_gain = survey.facts.effect.is_some() || survey.unverified.is_some();
+        match symptom {
+            _ if can_gain => {}
+            Some(Problem::Damaged) => {}
+            Some(Problem::Missing | Problem::Empty) if survey.is_founder => {
+                survey.hidden_game = self.hidden_game(genesis, peer, keypair).map(Target::place);
+            }
+            Some(_) | None => survey.stray = self.stray(&catalogs, origin, height)?,
+        }
+        if survey.is_founder && survey.hidden_game.is_none() {
+            let unwanted = elsewhere::abandoned_networks(self.data_dir);
+            survey.other_game = catalogs.iter().find_map(|catalog| {
+                // A game that was founded by mistake has written its backups after the real ones.
+                let first = catalog.backups.first().map(|own| own.created);
+                let wanted = |backup: &Backup| {
+                    !unwanted.contains(&backup.origin.network)
+                        && first.is_none_or(|first| backup.created <= first)
+                };
+                let other = OtherGame::find(catalog.target, Some(genesis), peer, keypair, wanted)?;
+                (first.is_none() || set_aside::is_unjoined(self.data_dir)).then_some(other)
+            });
+        }
+        Ok(())
+    }
+
+    /// Finds a backup with blocks that the journal of `height` lacks, although no restore uses it.
+    fn stray(
+        &self,
+        catalogs: &[Catalog<'_>],
+        origin: Origin,
+        height: Height,
+    ) -> Result<Option<(String, Backup)>, JournalError> {
+        let each = |choose: fn(&Catalog<'_>) -> Option<Backup>| {
+            let placed = |catalog: &Catalog<'_>| Some((catalog.target.place(), choose(catalog)?));
+            catalogs.iter().filter_map(placed).collect::<Vec<_>>()
+        };
+        let directory = journal::directory(self.data_dir.directory());
+        let mut latest = each(|catalog| catalog.latest().cloned());
+        latest.sort_by_key(|(_, backup)| Reverse(backup.created));
+        // Each target counts, because a host may use two disks in turn.
+        for (place, backup) in latest {
+            if Tip::find(&directory, origin, backup.newest)?
+                .is_some_and(|own| backup.contradicts(own))
+            {
+                return Ok(Some((place, backup)));
+            }
+        }
+        let best = each(|catalog| catalog.ranked().into_iter().next()).into_iter();
+        Ok(best.filter(|(_, backup)| backup.newest > height).max_by_key(|(_, best)| best.newest))
+    }
+
+    /// Returns the most recent backup of another branch in the targets that the operator has named,
+    /// however old it is. Unlike a survey, it may read the whole journal.
+    pub(super) fn other_branch(
+        &self,
+        origin: Origin,
+    ) -> Result<Option<(String, Backup)>, BackupError> {
+        let mut by_height = BTreeMap::<_, Vec<_>>::new();
+        for target in self.named() {
+            for backup in Catalog::open(target, origin, self.now)?.backups {
+                by_height.entry(backup.newest).or_default().push((target.place(), backup));
+            }
+        }
+        let Some(lowest) = by_height.keys().next().copied() else { return Ok(None) };
+        let directory = journal::directory(self.data_dir.directory());
+        let strays = tips(Scanner::open(&directory, origin)?.near(lowest)).flat_map(|tip| {
+            let backups = by_height.remove(&tip.height).into_iter().flatten();
+            backups.filter(move |(_, backup)| backup.contradicts(tip))
+        });
+        Ok(strays.max_by_key(|(_, backup)| (backup.created, backup.newest)))
+    }
+}
