@@ -323,9 +323,9 @@ settings! {
         Ok(text.to_owned())
     }),
     Flag::new("TARGET").help(
-        "Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a \
-         day. Backups are retained for 30 days. `off` also forgets the last target [env: \
-         BITCRAPS_BACKUP=]"
+        "Back up to this directory or s3://BUCKET/PREFIX: incrementally, every hour. Each backup \
+         can be restored for 30 days, and needs older ones. `off` also forgets the last target \
+         [env: BITCRAPS_BACKUP=]"
     );
 
     /// The interval between incremental backups to `backup`; at most an hour, on which alerts rely.

@@ -19,10 +19,12 @@ use chacha20poly1305::aead::{Aead as _, Payload};
 
 use super::file::random_salt;
 use super::name::{Tag, Tags};
+use super::shared_keys;
 use super::{Backup, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target};
 use crate::data_dir::layout::{self, EARLIER_NIGHTS, NIGHT_RECORDS, NIGHTS};
 pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::idempotency_log;
+use crate::journal::Origin;
 
 /// The file name suffix of attachments.
 #[doc(hidden)]
@@ -71,8 +73,8 @@ impl Attached {
     /// Examines the attachment of `backup`. A `keypair` of another node is ignored.
     pub fn of(target: &dyn Target, backup: &Backup, keypair: Option<&Keypair>) -> Self {
         let found = match keypair.filter(|keypair| keypair.peer() == backup.origin.peer) {
-            Some(keypair) => Attachment::read(target, backup, keypair)
-                .map(|found| found.map(|files| Self::Intact(files.0.into_keys().collect()))),
+            Some(keypair) => Attachment::read_stored(target, &backup.name, backup.origin, keypair)
+                .map(|found| found.map(|files| Self::Intact(files.into_names()))),
             None => target.read_attachment(&backup.name).map(|it| it.map(|_| Self::Encrypted)),
         };
         found.map_or_else(Self::Unreadable, |found| found.unwrap_or(Self::Missing))
@@ -126,6 +128,10 @@ impl Attachment {
         self.0.get(name).map(Vec::as_slice)
     }
 
+    fn into_names(self) -> Vec<String> {
+        self.0.into_keys().filter(|name| name != shared_keys::ENTRY).collect()
+    }
+
     /// Returns the size of the largest file that can still be added.
     fn room(&self) -> usize {
         MAX_BYTES.saturating_sub(encode(&self.0).len() + OVERHEAD_BYTES)
@@ -161,15 +167,29 @@ impl Attachment {
         backup: &Backup,
         keypair: &Keypair,
     ) -> Result<Option<Self>, BackupError> {
-        let Some(bytes) = target.read_attachment(&backup.name)? else { return Ok(None) };
+        let mut files = Self::read_stored(target, &backup.name, backup.origin, keypair)?;
+        if let Some(files) = &mut files {
+            files.complete_keys(target, backup, keypair)?;
+        }
+        Ok(files)
+    }
+
+    /// Reads the attachment of the backup `name`, without the keys that it shares with others.
+    pub(super) fn read_stored(
+        target: &dyn Target,
+        name: &str,
+        origin: Origin,
+        keypair: &Keypair,
+    ) -> Result<Option<Self>, BackupError> {
+        let Some(bytes) = target.read_attachment(name)? else { return Ok(None) };
         let open = || {
             let (prefix, msg) = bytes.split_first_chunk::<PREFIX_BYTES>()?;
             let header = Header::decode(prefix.last_chunk()?)?;
-            let cipher = (header.origin == backup.origin).then(|| header.cipher(keypair))?;
+            let cipher = (header.origin == origin).then(|| header.cipher(keypair))?;
             let plain = cipher.decrypt(&NONCE.into(), Payload { msg, aad: prefix }).ok()?;
             decode(&plain, MAX_BYTES).ok()
         };
-        let name = attachment_name(&backup.name);
+        let name = attachment_name(name);
         let damaged = BackupError::Damaged { name, what: "its content was modified" };
         open().map(|files| Some(Self(files))).ok_or(damaged)
     }

@@ -7,6 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
 use super::attachment::Attachment;
+use super::pairs::Pairs;
 use super::renamed::list_with_key;
 use super::{Backup, BackupError, Listing, Target, Unusable, Verified, chain, list, name, verify};
 use crate::journal::Origin;
@@ -83,6 +84,12 @@ impl<'a> Catalog<'a> {
         self.backups.iter().rfind(|backup| !self.is_future(backup))
     }
 
+    /// Like [`latest`](Self::latest), for the [cumulative](super::pairs) backups.
+    pub(super) fn latest_cumulative(&self) -> Option<&Backup> {
+        let pairs = Pairs::of(&self.backups);
+        self.backups.iter().rfind(|backup| !self.is_future(backup) && pairs.is_cumulative(backup))
+    }
+
     /// Describes a file that needs the operator's attention, if there is one.
     pub fn problem(&self) -> Option<String> {
         if let Some(error) = self.unreadable.first() {
@@ -123,11 +130,12 @@ impl<'a> Catalog<'a> {
         // An intact backup from after the damaged one shows that the node has moved on.
         let created = chosen.as_ref().filter(|backup| !self.is_future(backup));
         let created = created.map(|backup| backup.created);
-        let height = chosen.map(|backup| backup.newest);
+        let height = chosen.as_ref().map(|backup| backup.newest);
         let unreadable = self.unreadable.into_iter();
         let unreadable = unreadable.map(|error| (claimed_height(&error) > height, error.into()));
         let skipped = skipped.into_iter().map(|(backup, error)| {
-            (Some(backup.created) >= created || height == Some(Height(0)), error)
+            let is_copy = chosen.as_ref().is_some_and(|chosen| chosen.is_same_as(&backup));
+            (!is_copy && (Some(backup.created) >= created || height == Some(Height(0))), error)
         });
         for (is_obstacle, error) in unreadable.chain(skipped) {
             if is_obstacle && choice.obstacle.is_none() {
@@ -155,27 +163,42 @@ impl<'a> Catalog<'a> {
         backup.created > self.now.saturating_add(CLOCK_TOLERANCE)
     }
 
-    /// Calls `read` with the chains that end in `last` until one has no damaged file.
+    /// Calls `read` with the chains that end in `last` until one has no damaged file. A file that
+    /// cannot be read is replaced only by its copy, and fails the search unless that succeeds.
     pub(super) fn read<T>(
         &mut self,
         last: &Backup,
         mut read: impl FnMut(&[Backup]) -> Result<T, Unusable>,
     ) -> Result<(Vec<Backup>, T), Unusable> {
+        let mut usable = self.backups.clone();
         let mut damage = None;
-        loop {
-            let mut usable = self.backups.clone();
+        let mut unreadable = None;
+        let failure = loop {
             usable.retain(|backup| !self.damaged.contains(&backup.name));
-            let chain = chain(&usable, last).map_err(|missing| damage.unwrap_or(missing.into()))?;
+            let chain = match chain(&usable, last) {
+                Ok(chain) => chain,
+                Err(missing) => break damage.unwrap_or(missing.into()),
+            };
             let error = match read(&chain) {
                 Ok(result) => return Ok((chain, result)),
                 Err(error) => error,
             };
+            if let Unusable::Backup(BackupError::Io { place, .. }) = &error
+                && let Some(file) = chain.iter().find(|file| place.ends_with(&file.name))
+                && file != last
+                && usable.iter().any(|copy| copy != file && copy.is_same_as(file))
+            {
+                usable.retain(|backup| backup != file);
+                unreadable = Some(error);
+                continue;
+            }
             match error.culprit() {
                 Some(name) if self.damaged.insert(name.to_owned()) && name != last.name => {}
-                Some(_) | None => return Err(error),
+                Some(_) | None => break error,
             }
             damage = Some(error);
-        }
+        };
+        Err(unreadable.unwrap_or(failure))
     }
 }
 

@@ -5,14 +5,16 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
 
 use super::attachment::Attachment;
 use super::file::{GENESIS, RECORD, Writer, random_salt};
 use super::name::{Tag, Tags};
+use super::pairs::{self, Pairs, with_copies};
 use super::{Backup, BackupError, Catalog, Header, Target, chain};
-use crate::journal::{self, JournalError, Origin, Salvage, Scanner, Tip};
+use crate::journal::{self, JournalError, Origin, Salvage, Scanner, Tip, final_height};
 
 /// The node to back up, which may be running.
 #[derive(Clone, Copy, Debug)]
@@ -20,6 +22,20 @@ pub struct Subject<'a> {
     data_dir: &'a Path,
     genesis: &'a Genesis,
     pub(super) keypair: &'a Keypair,
+}
+
+/// A backup that is yet to be written. Writing it twice makes a pair.
+struct Draft<'a> {
+    data_dir: &'a Path,
+    genesis: Vec<u8>,
+    keypair: &'a Keypair,
+    origin: Origin,
+    /// The block that precedes its first one.
+    base: Tip,
+    /// The first record of the journal that it lacks.
+    end: Position,
+    /// The backups that it needs, with their copies, oldest first.
+    ancestors: Vec<Backup>,
 }
 
 impl<'a> Subject<'a> {
@@ -47,14 +63,12 @@ impl<'a> Subject<'a> {
         trusted: Option<&Backup>,
     ) -> Result<Option<Backup>, BackupError> {
         let Some(latest) = catalog.latest().cloned() else { return Ok(None) };
-        let Some(tags) = Tags::of(&latest.name) else { return Ok(None) };
-        let block = Tip::find(&self.journal(), self.origin(), latest.newest)?;
-        if block.is_none_or(|block| Tag::from(block.hash) != tags.tip) {
+        if !self.has_last_block(&latest)? {
             return Ok(None);
         }
-        let chain = match trusted == Some(&latest) {
+        let chain = match trusted.is_some_and(|trusted| trusted.is_same_as(&latest)) {
             true => chain(&catalog.backups, &latest).ok(),
-            false => catalog.verify(&latest, self.keypair).ok().map(|intact| intact.chain),
+            false => catalog.check(&latest, self.keypair).ok(),
         };
         // The operator is told to remove backups with future dates.
         let is_usable =
@@ -68,13 +82,77 @@ impl<'a> Subject<'a> {
         catalog: &mut Catalog<'_>,
         base: Option<&Backup>,
     ) -> Result<Backup, BackupError> {
+        let chain = base.and_then(|base| chain(&catalog.backups, base).ok());
+        self.draft(catalog, base, chain.unwrap_or_default())?.add_to(catalog)
+    }
+
+    /// Creates a [cumulative](pairs) backup. It reads the last pairs before it extends them, or all
+    /// of them if it `reads_all`, and backs up again whatever follows a damaged one.
+    pub(super) fn create_cumulative(
+        &self,
+        catalog: &mut Catalog<'_>,
+        reads_all: bool,
+    ) -> Result<Backup, BackupError> {
+        let (Some(oldest), Some(cumulative), Some(latest)) =
+            (self.oldest_block()?, catalog.latest_cumulative(), catalog.latest())
+        else {
+            return self.create(catalog, None);
+        };
+        if !pairs::is_worthwhile(oldest, cumulative.newest, latest.newest) {
+            return self.create(catalog, None);
+        }
+        let chain = self.extensible_pairs(catalog, oldest)?;
+        let mut chain = catalog.intact_pairs(chain, reads_all, self.keypair);
+        let base = pairs::base(&chain, catalog.now).cloned();
+        chain.retain(|pair| base.as_ref().is_some_and(|base| pair.newest <= base.newest));
+        let draft = self.draft(catalog, base.as_ref(), chain)?;
+        draft.add_to(catalog)?;
+        draft.add_to(catalog)
+    }
+
+    /// Returns the most recent chain of pairs on the journal's branch, which may be empty.
+    fn extensible_pairs(
+        &self,
+        catalog: &Catalog<'_>,
+        oldest: Height,
+    ) -> Result<Vec<Backup>, JournalError> {
+        for chain in Pairs::of(&catalog.backups).chains() {
+            let (Some(full), Some(last)) = (chain.first(), chain.last()) else { continue };
+            // Otherwise the backups of a node that prunes its journal would grow without limit.
+            let is_recent = full.newest >= oldest;
+            let is_future = chain.iter().any(|pair| catalog.is_future(pair));
+            if is_recent && !is_future && self.has_last_block(last)? {
+                return Ok(chain);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Prepares the backup that follows `base`, which is the end of `chain`.
+    fn draft(
+        &self,
+        catalog: &Catalog<'_>,
+        base: Option<&Backup>,
+        mut chain: Vec<Backup>,
+    ) -> Result<Draft<'a>, JournalError> {
         let after = base.map_or(Height(0), |base| base.newest);
         let key = (self.keypair, self.origin());
-        let genesis = self.genesis.encode();
-        let backup = write(self.data_dir, &genesis, key, catalog.target, after, catalog.now)?;
-        let index = catalog.backups.partition_point(|old| old.created <= backup.created);
-        catalog.backups.insert(index, backup.clone());
-        Ok(backup)
+        let draft = Draft::new(self.data_dir, self.genesis.encode(), key, after)?;
+        // No backup needs one without blocks, and a full one needs none at all.
+        chain.retain(|backup| backup.adds_blocks() && backup.newest <= draft.base.height);
+        Ok(Draft { ancestors: with_copies(&catalog.backups, &chain), ..draft })
+    }
+
+    fn has_last_block(&self, backup: &Backup) -> Result<bool, JournalError> {
+        let Some(tags) = Tags::of(&backup.name) else { return Ok(false) };
+        let block = Tip::find(&self.journal(), self.origin(), backup.newest)?;
+        Ok(block.is_some_and(|block| Tag::from(block.hash) == tags.tip))
+    }
+
+    fn oldest_block(&self) -> Result<Option<Height>, JournalError> {
+        let mut scanner = Scanner::open(&self.journal(), self.origin())?;
+        let oldest = scanner.find_map(|record| final_height(&record));
+        scanner.finish().map(|()| oldest)
     }
 
     fn journal(&self) -> PathBuf {
@@ -95,10 +173,10 @@ pub fn create(
 ) -> Result<Backup, BackupError> {
     let journal = journal::directory(data_dir);
     let origin = Origin { network, peer: keypair.peer() };
-    match damage(&journal, origin)? {
-        Some(damage) => Err(damage.into()),
-        None => write(data_dir, genesis, (keypair, origin), target, after, created),
+    if let Some(damage) = damage(&journal, origin)? {
+        return Err(damage.into());
     }
+    Draft::new(data_dir, genesis.to_vec(), (keypair, origin), after)?.write(target, created)
 }
 
 fn damage(journal: &Path, origin: Origin) -> Result<Option<JournalError>, JournalError> {
@@ -113,45 +191,63 @@ fn damage(journal: &Path, origin: Origin) -> Result<Option<JournalError>, Journa
     }
 }
 
-fn write(
-    data_dir: &Path,
-    genesis: &[u8],
-    (keypair, origin): (&Keypair, Origin),
-    target: &dyn Target,
-    after: Height,
-    created: u64,
-) -> Result<Backup, BackupError> {
-    let journal = &journal::directory(data_dir);
-    let base = if after > Height(0) { Tip::find(journal, origin, after)? } else { None };
-    let base = base.unwrap_or(Tip::genesis(origin.network));
-    let header = Header { origin, created, after: base.height, salt: random_salt()? };
-    let mut writer = Writer::begin(target.begin(&header)?, header, keypair)?;
-    writer.item(GENESIS, genesis)?;
-    // After a power cut, a backup with a block that was not durable would be ahead of the journal.
-    let end = journal::durable_end(journal, origin)?;
-    let mut records = Salvage::after(base, Scanner::open(journal, origin)?.before(end));
-    for record in records.by_ref() {
-        writer.item(RECORD, &record.bytes)?;
+impl<'a> Draft<'a> {
+    fn new(
+        data_dir: &'a Path,
+        genesis: Vec<u8>,
+        (keypair, origin): (&'a Keypair, Origin),
+        after: Height,
+    ) -> Result<Self, JournalError> {
+        let journal = &journal::directory(data_dir);
+        let base = if after > Height(0) { Tip::find(journal, origin, after)? } else { None };
+        let base = base.unwrap_or(Tip::genesis(origin.network));
+        // After a power cut, a backup with a block that was not durable would be ahead of the journal.
+        let end = journal::durable_end(journal, origin)?;
+        Ok(Self { data_dir, genesis, keypair, origin, base, end, ancestors: Vec::new() })
     }
-    let tip = records.finish()?;
-    let (file, bytes) = writer.end()?;
-    let tags = Tags {
-        header: Tag::of_header(&header),
-        file,
-        base: base.hash.into(),
-        tip: tip.hash.into(),
-    };
-    let name = tags.name(&header, tip.height);
-    let backup = Backup { name, origin, created, after: base.height, newest: tip.height, bytes };
-    // Read after the blocks, so that it has the secret of every invitation in them.
-    let attachment = Attachment::collect(data_dir);
-    let attach = || attachment.iter().try_for_each(|files| files.write(target, &backup, keypair));
-    if target.accepts_attachment_first() {
-        attach()?;
-        writer.commit(&backup.name)?;
-    } else {
-        writer.commit(&backup.name)?;
-        attach()?;
+
+    fn add_to(&self, catalog: &mut Catalog<'_>) -> Result<Backup, BackupError> {
+        let backup = self.write(catalog.target, catalog.now)?;
+        let index = catalog.backups.partition_point(|old| old.created <= backup.created);
+        catalog.backups.insert(index, backup.clone());
+        Ok(backup)
     }
-    Ok(backup)
+
+    fn write(&self, target: &dyn Target, created: u64) -> Result<Backup, BackupError> {
+        let Self { data_dir, keypair, origin, base, end, .. } = *self;
+        let header = Header { origin, created, after: base.height, salt: random_salt()? };
+        let mut writer = Writer::begin(target.begin(&header)?, header, keypair)?;
+        writer.item(GENESIS, &self.genesis)?;
+        let scanner = Scanner::open(&journal::directory(data_dir), origin)?;
+        let mut records = Salvage::after(base, scanner.before(end));
+        for record in records.by_ref() {
+            writer.item(RECORD, &record.bytes)?;
+        }
+        let tip = records.finish()?;
+        let (file, bytes) = writer.end()?;
+        let tags = Tags {
+            header: Tag::of_header(&header),
+            file,
+            base: base.hash.into(),
+            tip: tip.hash.into(),
+        };
+        let name = tags.name(&header, tip.height);
+        let backup =
+            Backup { name, origin, created, after: base.height, newest: tip.height, bytes };
+        // Read after the blocks, so that it has the secret of every invitation in them.
+        let mut attachment = Attachment::collect(data_dir);
+        if let Some(files) = &mut attachment {
+            files.share_keys(target, &self.ancestors, keypair);
+        }
+        let attach =
+            || attachment.iter().try_for_each(|files| files.write(target, &backup, keypair));
+        if target.accepts_attachment_first() {
+            attach()?;
+            writer.commit(&backup.name)?;
+        } else {
+            writer.commit(&backup.name)?;
+            attach()?;
+        }
+        Ok(backup)
+    }
 }

@@ -6,12 +6,14 @@
 //! backup as its attachment, before the backup is committed.
 //!
 //! An incremental backup contains only what came after a given block, and needs its predecessors
-//! back to a full backup. Restoring requires the identity, so keep its recovery phrase.
+//! back to a full backup. The schedule writes those on which later days depend twice. Restoring
+//! requires the identity, so keep its recovery phrase.
 //!
 //! Backups are stored in a [`Target`]: a [`Directory`], or any other store of named blobs.
 
 pub(crate) mod attachment;
 mod catalog;
+mod check;
 mod create;
 mod file;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -19,11 +21,13 @@ pub mod fuzzing;
 #[doc(hidden)]
 pub mod location;
 pub(crate) mod name;
+mod pairs;
 mod prune;
 mod read;
 mod renamed;
 mod restore;
 mod schedule;
+mod shared_keys;
 mod target;
 
 use std::collections::BTreeSet;
@@ -222,13 +226,17 @@ impl Backup {
             && Tags::of(&self.name).is_some_and(|tags| tags.tip != tip.hash.into())
     }
 
+    fn adds_blocks(&self) -> bool {
+        self.after < self.newest
+    }
+
     fn extends(&self, base: &Self) -> bool {
         if base.newest != self.after || base.origin != self.origin {
             return false;
         }
         match Tags::of(&self.name).zip(Tags::of(&base.name)) {
             // A backup without a new block would only be another file that can be damaged.
-            Some((own, other)) => own.base == other.tip && base.after < base.newest,
+            Some((own, other)) => own.base == other.tip && base.adds_blocks(),
             None => base.created <= self.created,
         }
     }

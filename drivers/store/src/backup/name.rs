@@ -15,7 +15,7 @@ use data_encoding::HEXLOWER;
 use super::{EXTENSION, Header};
 
 /// The first bytes of a hash: enough to tell apart what differs by accident.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Tag([u8; 4]);
 
 #[derive(Clone, Copy, Debug)]

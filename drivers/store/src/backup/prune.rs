@@ -1,16 +1,18 @@
 //! Decides which backups can be deleted. Age only makes a backup a candidate: it is deleted once a
 //! backup that stays has been read, and leads to its last block or beyond. So the highest intact
 //! backup of each branch of the chain stays for good, and so does the highest one that has its
-//! secrets.
+//! secrets. A backup that stays keeps both copies of the [pairs](super::pairs) that it needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::Record;
 use bitcraps_protocol::identity::Keypair;
 
 use super::attachment::{Attached, NETWORK_KEYS};
 use super::name::{Tag, Tags};
-use super::read::{last_block, replay, verify_checksums};
+use super::pairs::{Pairs, with_copies};
+use super::read::{last_block, replay_from, verify_checksums};
 use super::{Backup, BackupError, Catalog, Unusable, chain};
 use crate::journal::{Tip, final_height};
 
@@ -20,7 +22,7 @@ use crate::journal::{Tip, final_height};
 pub enum Retention {
     /// Those that are at most this many seconds old.
     Seconds(u64),
-    /// This many full backups, with their incremental ones.
+    /// This many cumulative backups, with their incremental ones.
     Full(usize),
 }
 
@@ -37,13 +39,31 @@ pub fn obsolete(backups: &[Backup], oldest: u64) -> Vec<Backup> {
 }
 
 fn unneeded(backups: &[Backup], is_kept: impl Fn(&Backup) -> bool) -> Vec<Backup> {
-    let mut needed = BTreeSet::new();
+    let pairs = Pairs::of(backups);
+    let mut needed = BTreeMap::new();
     for backup in backups.iter().rev().filter(|backup| is_kept(backup)) {
-        if needed.insert(backup.name.clone()) {
-            needed.extend(chain(backups, backup).into_iter().flatten().map(|base| base.name));
+        if needed.insert(backup.name.clone(), backup.clone()).is_none() {
+            let chain = chain(backups, backup).unwrap_or_default();
+            // The chain may lead through a single backup that ends at the same block as a pair.
+            let last_pair = chain.iter().rfind(|base| pairs.contains(base));
+            let paired = last_pair.and_then(|last| pairs.chain(last).ok()).unwrap_or_default();
+            needed.extend(chain.into_iter().chain(paired).map(|base| (base.name.clone(), base)));
         }
     }
+    let needed = with_copies(backups, &needed.into_values().collect::<Vec<_>>());
+    let needed = names(&needed);
     backups.iter().filter(|backup| !needed.contains(&backup.name)).cloned().collect()
+}
+
+fn names(backups: &[Backup]) -> BTreeSet<&String> {
+    backups.iter().map(|backup| &backup.name).collect()
+}
+
+/// Adds the block that `record` proves final to `blocks`, if it has one of the `heights`.
+fn note_block(record: &Record, heights: &BTreeSet<Height>, blocks: &mut BTreeMap<Height, Tag>) {
+    if final_height(record).is_some_and(|height| heights.contains(&height)) {
+        blocks.extend(Tip::of_record(record).map(|tip| (tip.height, tip.hash.into())));
+    }
 }
 
 impl Catalog<'_> {
@@ -59,6 +79,57 @@ impl Catalog<'_> {
         if obsolete.is_empty() || !self.unreadable.is_empty() {
             return Ok(Vec::new());
         }
+        let mut broken = BTreeSet::new();
+        match keypair.and_then(|keypair| self.superseding_chain(&obsolete, keypair)) {
+            Some(chain) => obsolete.retain(|old| !chain.contains(old)),
+            None => broken = self.keep_branches(&mut obsolete, keypair)?,
+        }
+        for backup in self.with_secrets(&broken, keypair) {
+            obsolete.retain(|old| *old != backup);
+        }
+        let obsolete = names(&obsolete);
+        Ok(unneeded(&self.backups, |backup| !obsolete.contains(&backup.name)))
+    }
+
+    /// Returns the chain of the next pair that stays, if that leads to the last blocks of all `expired`
+    /// backups. Only its end is read: they depend on the rest just as much.
+    fn superseding_chain(&mut self, expired: &[Backup], keypair: &Keypair) -> Option<Vec<Backup>> {
+        let from = expired.iter().map(|old| old.after).min()?;
+        let heights: BTreeSet<Height> = expired.iter().map(|old| old.newest).collect();
+        let to = *heights.last()?;
+        let pairs = Pairs::of(&self.backups);
+        let is_next = |backup: &&Backup| {
+            backup.newest >= to && pairs.contains(backup) && !expired.contains(backup)
+        };
+        let next = self.backups.iter().filter(is_next).min_by_key(|pair| pair.newest)?.clone();
+        let mut lower = self.backups.clone();
+        lower.retain(|backup| backup.newest <= to);
+        // Every chain of an expired backup has a file that ends at such a height.
+        let is_shared = |height: Height| {
+            height < from && !lower.iter().any(|file| file.after < height && height < file.newest)
+        };
+        let target = self.target;
+        let mut blocks = BTreeMap::new();
+        let read = self.read(&next, |chain| {
+            blocks.clear();
+            let first = chain.iter().rposition(|file| is_shared(file.after)).unwrap_or(0);
+            let note = |record: &Record| note_block(record, &heights, &mut blocks);
+            replay_from((target, chain), first, keypair, note)
+        });
+        let (chain, ()) = read.ok()?;
+        let is_superseded = |old: &Backup| {
+            Tags::of(&old.name).is_some_and(|tags| blocks.get(&old.newest) == Some(&tags.tip))
+        };
+        expired.iter().all(is_superseded).then_some(chain)
+    }
+
+    /// Takes the highest intact backup of each branch out of `obsolete`. Returns the names of the
+    /// backups that have turned out to be unusable.
+    fn keep_branches(
+        &mut self,
+        obsolete: &mut Vec<Backup>,
+        keypair: Option<&Keypair>,
+    ) -> Result<BTreeSet<String>, Unusable> {
         let mut blocks = BTreeMap::new();
         // The blocks of each chain that stays, at the heights at which backups end.
         let mut branches: Vec<BTreeMap<Height, Tag>> = Vec::new();
@@ -83,14 +154,8 @@ impl Catalog<'_> {
             let read = self.read(&backup, |chain| {
                 blocks.clear();
                 let Some(keypair) = keypair else { return verify_checksums(target, chain) };
-                let note = |record: &_| {
-                    if final_height(record).is_some_and(|height| heights.contains(&height)) {
-                        blocks.extend(
-                            Tip::of_record(record).map(|tip| (tip.height, tip.hash.into())),
-                        );
-                    }
-                };
-                replay((target, chain), keypair, note).map(drop)
+                let note = |record: &Record| note_block(record, &heights, &mut blocks);
+                replay_from((target, chain), 0, keypair, note)
             });
             if read.is_err() {
                 broken.insert(backup.name.clone());
@@ -109,11 +174,7 @@ impl Catalog<'_> {
                 Err(error) => return Err(error),
             }
         }
-        for backup in self.with_secrets(&broken, keypair) {
-            let chain = chain(&self.backups, &backup).unwrap_or_default();
-            obsolete.retain(|old| *old != backup && !chain.contains(old));
-        }
-        Ok(obsolete)
+        Ok(broken)
     }
 
     /// Returns the best backup with an attachment that is not `broken`, and the best one with a
@@ -143,14 +204,16 @@ impl Catalog<'_> {
     }
 
     fn expired(&self, retention: Retention) -> Vec<Backup> {
-        let mut full = self.ranked();
-        full.retain(|backup| backup.after == Height(0));
+        let pairs = Pairs::of(&self.backups);
+        let mut cumulative = self.ranked();
+        cumulative.retain(|backup| pairs.is_cumulative(backup));
+        cumulative.dedup_by(|one, other| one.is_same_as(other));
         let latest = self.latest();
         unneeded(&self.backups, |backup| match retention {
             _ if Some(backup) == latest => true,
             Retention::Seconds(seconds) => backup.created >= self.now.saturating_sub(seconds),
             Retention::Full(count) => {
-                let lowest = full.get(count.saturating_sub(1));
+                let lowest = cumulative.get(count.saturating_sub(1));
                 lowest.is_none_or(|lowest| self.rank(backup) >= self.rank(lowest))
             }
         })

@@ -71,14 +71,35 @@ impl Unusable {
 ///
 /// Checks every state root against its block's header. Does not re-verify the votes.
 pub fn verify(backups: (&dyn Target, &[Backup]), keypair: &Keypair) -> Result<Verified, Unusable> {
-    replay(backups, keypair, |_| {})
+    replay(backups, keypair, |_| {}, |_| true)
 }
 
-/// Like [`verify`], and passes each record to `visit`.
-pub(super) fn replay(
+/// Like [`verify`], but begins at a snapshot in the backup at the index `first`. Passes each record
+/// of that backup and the later ones to `visit`, possibly twice.
+pub(super) fn replay_from(
+    (target, chain): (&dyn Target, &[Backup]),
+    first: usize,
+    keypair: &Keypair,
+    mut visit: impl FnMut(&Record),
+) -> Result<(), Unusable> {
+    if first > 0 {
+        let end = chain[first].newest;
+        let is_start =
+            |record: &Record| matches!(record.label, Label::Base { height, .. } if height <= end);
+        if replay((target, &chain[first..]), keypair, &mut visit, is_start).is_ok() {
+            return Ok(());
+        }
+    }
+    // It may only lack a snapshot, so the whole chain decides.
+    replay((target, chain), keypair, visit, |_| true).map(drop)
+}
+
+/// Replays the records from the first that `is_start`, and passes all records to `visit`.
+fn replay(
     (target, chain): (&dyn Target, &[Backup]),
     keypair: &Keypair,
     visit: impl FnMut(&Record),
+    is_start: impl Fn(&Record) -> bool,
 ) -> Result<Verified, Unusable> {
     let name = chain.last().map(|last| last.name.clone()).unwrap_or_default();
     let refused = |reason: String| Unusable::Refused { name: name.clone(), reason };
@@ -89,7 +110,8 @@ pub(super) fn replay(
     if chain.iter().any(|backup| backup.origin.network != genesis.network()) {
         return Err(refused("its genesis belongs to another network".into()));
     }
-    let node = journal::start(&genesis, records.by_ref().inspect(visit));
+    let replayed = records.by_ref().inspect(visit).skip_while(|record| !is_start(record));
+    let node = journal::start(&genesis, replayed);
     let newest = records.finish()?;
     let node = node.map_err(|StartError(reason)| refused(reason))?;
     let status = node.status();

@@ -9,8 +9,10 @@ use super::{Backup, BackupError, Catalog, Retention, Subject, Target, Unusable, 
 const HOUR: u64 = 60 * 60;
 /// The interval between incremental backups.
 pub const EVERY: Duration = Duration::from_secs(HOUR);
-/// The interval between full backups.
+/// The interval between cumulative backups, which need none of the incremental ones in between.
 pub const FULL_EVERY: Duration = Duration::from_secs(24 * HOUR);
+/// The seconds after which the old backups that a new one depends on are read again.
+const REREAD_SECONDS: u64 = 7 * 24 * HOUR;
 /// The retention period of backups, in days.
 pub const KEPT_DAYS: u64 = 30;
 /// The age in hours at which an incomplete backup counts as abandoned.
@@ -20,11 +22,13 @@ pub const UNFINISHED_HOURS: u64 = 24;
 #[derive(Clone, Debug)]
 pub struct Schedule {
     every: Duration,
-    full_every: Duration,
+    cumulative_every: Duration,
     retention: Retention,
     /// The last backup that it created. The next one extends it without downloading it again.
     created: Option<Backup>,
-    /// Whether it has pruned since the last full backup.
+    /// The time at which it last read all pairs that it extends.
+    reread: Option<u64>,
+    /// Whether it has pruned since the last cumulative backup.
     has_pruned: bool,
     /// Whether the next run makes a backup, however recent the last one is.
     is_due: bool,
@@ -44,9 +48,10 @@ impl Schedule {
     /// The schedule for the `backup` setting.
     pub const NODE: Self = Self {
         every: EVERY,
-        full_every: FULL_EVERY,
+        cumulative_every: FULL_EVERY,
         retention: Retention::Seconds(KEPT_DAYS * 24 * HOUR),
         created: None,
+        reread: None,
         has_pruned: false,
         is_due: false,
     };
@@ -55,9 +60,10 @@ impl Schedule {
     /// limited by number and not by age.
     pub const GAME: Self = Self {
         every: Duration::from_secs(5 * 60),
-        full_every: Duration::from_secs(12 * HOUR),
+        cumulative_every: Duration::from_secs(12 * HOUR),
         retention: Retention::Full(4),
         created: None,
+        reread: None,
         has_pruned: false,
         is_due: false,
     };
@@ -114,23 +120,25 @@ impl Schedule {
             backup
                 .map_or(Duration::MAX, |last| Duration::from_secs(now.saturating_sub(last.created)))
         };
-        let is_full = |backup: &&Backup| backup.after == Height(0) && !catalog.is_future(backup);
         let mut wait =
             self.every.saturating_sub(age(catalog.latest().inspect(|last| latest(last))));
         let damage = subject.damage()?;
         // Incremental backups continue past damage that an earlier one covers.
-        let full =
-            age(catalog.backups.iter().rfind(is_full)) >= self.full_every && damage.is_none();
+        let is_cumulative =
+            age(catalog.latest_cumulative()) >= self.cumulative_every && damage.is_none();
         let mut problem = damage.map(|damage| damage.to_string());
         // It stays due after a failure.
-        self.is_due |= full || wait.is_zero();
+        self.is_due |= is_cumulative || wait.is_zero();
         if self.is_due {
-            let base =
-                if full { None } else { subject.base(&mut catalog, self.created.as_ref())? };
-            let created = subject.create(&mut catalog, base.as_ref())?;
+            let created = if is_cumulative {
+                self.create_cumulative(subject, &mut catalog)?
+            } else {
+                let base = subject.base(&mut catalog, self.created.as_ref())?;
+                subject.create(&mut catalog, base.as_ref())?
+            };
             latest(&created);
             problem = problem.or_else(|| catalog.shortfall(&created));
-            self.has_pruned &= base.is_some();
+            self.has_pruned &= !is_cumulative && created.after > Height(0);
             self.created = Some(created);
             self.is_due = false;
             wait = self.every;
@@ -152,6 +160,20 @@ impl Schedule {
             self.has_pruned = true;
         }
         Ok(Run { wait, problem: problem.or_else(|| catalog.problem()) })
+    }
+
+    fn create_cumulative(
+        &mut self,
+        subject: Subject<'_>,
+        catalog: &mut Catalog<'_>,
+    ) -> Result<Backup, BackupError> {
+        let now = catalog.now;
+        let reads_all = self.reread.is_none_or(|last| now.abs_diff(last) >= REREAD_SECONDS);
+        let created = subject.create_cumulative(catalog, reads_all)?;
+        if reads_all {
+            self.reread = Some(now);
+        }
+        Ok(created)
     }
 }
 

@@ -18,6 +18,7 @@ mod disk;
 mod durable;
 mod follow;
 mod format;
+mod growth;
 mod in_place;
 mod index;
 mod power;
@@ -51,6 +52,8 @@ pub(crate) use durable::durable_end;
 pub use follow::Follower;
 pub use format::Origin;
 use format::{Entry, Found, Header, Reader, SegmentKey};
+#[doc(hidden)]
+pub use growth::daily_growth;
 use index::Index;
 pub use power::cut_power;
 pub use recovery::{Opened, Recovery};

@@ -1,5 +1,5 @@
-//! Scheduled backups of a running node (incremental every hour, full every day), and verification
-//! of backups by replay. [`target`] opens a backup location.
+//! Scheduled backups of a running node (incremental every hour, cumulative every day), and
+//! verification of backups by replay. [`target`] opens a backup location.
 
 #[cfg(feature = "s3")]
 mod bucket;

@@ -226,6 +226,16 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     assert_eq!((&listed[0]["full"], &listed[1]["full"]), (&true.into(), &false.into()));
     assert_eq!(listed[0]["height"], listed[1]["after"]);
 
+    // The highest backup does not need this file.
+    let first = Path::new(target).join(listed[0]["name"].as_str().unwrap());
+    let damaged = || json(&data_dir, &["backup", "verify", "--target", target])["damaged"].clone();
+    assert_eq!(damaged(), serde_json::json!([]));
+    let files = first.with_extension("files");
+    let intact = std::fs::read(&files).unwrap();
+    std::fs::write(&files, &intact[..intact.len() - 1]).unwrap();
+    assert_eq!(damaged(), serde_json::json!([listed[0]["attachment"]["name"]]));
+    std::fs::write(&files, intact).unwrap();
+
     let new = directory.path().join("new");
     let mut import = command(&new, &["key", "import"]);
     let mut import = import.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();

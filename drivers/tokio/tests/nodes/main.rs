@@ -100,5 +100,6 @@ mod wait;
 mod walkthrough;
 mod web;
 mod words;
+mod year;
 
 use bitcraps_protocol::testing::sampling;

@@ -12,8 +12,8 @@ use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::testing::sampling;
 
 use super::machine::{INTERVAL, Machine, START_SECONDS};
-use super::{Game, files_in, flip, scratch};
-use crate::backup::{Directory, Restore, Retention, Target as _};
+use super::{DAY, Game, files_in, flip, scratch};
+use crate::backup::{Backup, Directory, Restore, Retention, Schedule, Target as _};
 use crate::data_dir::DataDir;
 use crate::files;
 use crate::files::crash::{Crash, Trace};
@@ -30,6 +30,10 @@ struct Promise {
     block: Option<Header>,
     proposals: BTreeMap<(Epoch, View), BlockHash>,
     backup: Height,
+    /// The idempotency keys in the backups from then on, if there are any.
+    keys: Option<Vec<u8>>,
+    /// The creation time of a backup that survives the loss of any one file.
+    paired: Option<u64>,
     /// The command that is running, which its user repeats after a power cut.
     unfinished: Option<fn(&Game)>,
     /// Whether a restore has discarded the key's votes.
@@ -171,6 +175,10 @@ impl Scenario {
         assert!(backed_up >= promise.backup, "a backup is lost");
         assert!(backed_up <= found.newest_block.unwrap_or_default(), "a backup is ahead");
 
+        if let Some(keys) = &promise.keys {
+            check_pairs(game, keys, promise.paired);
+        }
+
         let machine = &mut game.machine;
         // The machine fails if it contradicts one of these.
         machine.signed.clone_from(&promise.proposals);
@@ -198,6 +206,55 @@ fn play() -> Recording {
         assert_eq!(old.len(), 2);
         old.iter().for_each(|backup| game.target.remove(&backup.name).unwrap());
     });
+    (scenario, trace)
+}
+
+/// Checks the `keys` and the reserve of the backups, and that the schedule continues from them.
+fn check_pairs(game: &mut Game, keys: &[u8], paired: Option<u64>) {
+    let keypair = game.machine.keypair.clone();
+    let best = |game: &Game| game.catalog().choose(&keypair).unwrap().intact?.chain.pop();
+    let survives_any_loss = |game: &Game, created| {
+        for backup in game.catalog().backups {
+            let path = Path::new(&game.target.place()).join(&backup.name);
+            let aside = path.with_extension("aside");
+            fs::rename(&path, &aside).unwrap();
+            assert!(best(game).is_some_and(|best| best.created >= created), "without {backup:?}");
+            fs::rename(&aside, &path).unwrap();
+        }
+    };
+    best(game).iter().for_each(|best| assert_eq!(game.keys_in(best), keys));
+    paired.into_iter().for_each(|created| survives_any_loss(game, created));
+    let now = game.now;
+    let mut schedule = Schedule::NODE;
+    let new = game.run_after(&mut schedule, DAY);
+    if let [_, copy] = &new[..] {
+        assert_eq!(game.keys_in(copy), keys);
+    }
+    assert!(paired.is_none() || new.len() == 2, "{new:?}");
+    game.now = now;
+}
+
+/// Records the last of the scheduled backups that follow the first one after these `intervals`.
+fn schedule(intervals: &[u64], remaining: usize) -> Recording {
+    let (mut scenario, trace) = Scenario::found();
+    drop(trace);
+    let (game, mut schedule) = (&mut scenario.game, Schedule::NODE);
+    let mut promise = scenario.promises.pop().unwrap();
+    promise.keys = Some(game.write_keys(0..25));
+    let note = |promise: &mut Promise, new: Vec<Backup>| {
+        promise.backup = new[0].newest;
+        promise.paired = new.get(1).map(|copy| copy.created).or(promise.paired);
+    };
+    let (last, earlier) = intervals.split_last().unwrap();
+    for seconds in [0].iter().chain(earlier) {
+        note(&mut promise, game.advance(&mut schedule, *seconds));
+    }
+    assert!(game.machine.play(1, false));
+    scenario.promises = vec![promise];
+    let mut trace = Trace::begin(&scenario.root).unwrap();
+    let new = trace.record(|_| game.run_after(&mut schedule, *last));
+    assert_eq!(game.catalog().backups.len(), remaining);
+    scenario.promise(&mut trace, |promise| note(promise, new));
     (scenario, trace)
 }
 
@@ -278,6 +335,15 @@ fn assert_survives((mut scenario, trace): Recording) {
 #[test]
 fn play_snapshots_pruning_and_backups_survive_every_power_cut() {
     assert_survives(play());
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn pairs_and_their_pruning_survive_every_power_cut() {
+    // The first full pair, a day's pair that shares its keys, and a month's pair with its pruning.
+    assert_survives(schedule(&[DAY], 3));
+    assert_survives(schedule(&[DAY, DAY], 5));
+    assert_survives(schedule(&[DAY, DAY, DAY / 2, 40 * DAY], 4));
 }
 
 #[test]

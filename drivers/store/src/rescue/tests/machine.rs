@@ -82,6 +82,10 @@ impl Machine {
         self.now = other.now;
     }
 
+    pub(super) fn sleep(&mut self, seconds: u64) {
+        self.now = self.now + std::time::Duration::from_secs(seconds);
+    }
+
     pub(super) fn journal(&self) -> PathBuf {
         journal::directory(self.data_dir.directory())
     }

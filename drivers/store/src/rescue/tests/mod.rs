@@ -6,6 +6,7 @@ mod crashes;
 pub(super) mod flaw;
 mod machine;
 mod model;
+mod pairs;
 mod plans;
 mod sources;
 
@@ -392,5 +393,7 @@ fn game_keeps_the_backups_of_its_last_four_nights() {
     }
     let backups = game.catalog().backups;
     let spans: Vec<_> = backups.iter().map(|backup| (backup.after.0, backup.newest.0)).collect();
-    assert_eq!(spans, [16, 18, 20, 22].map(|full| [(0, full), (full, full + 1)]).concat());
+    let nights =
+        [16, 18, 20, 22].map(|start| [(start - 2, start), (start - 2, start), (start, start + 1)]);
+    assert_eq!(spans, [&[(0, 12), (0, 12), (12, 14), (12, 14)], nights.as_flattened()].concat());
 }

@@ -1,6 +1,7 @@
 //! `backup …`: creates, lists, verifies, restores and prunes backups.
 
 mod attachment;
+mod damage;
 
 use std::path::Path;
 
@@ -29,6 +30,9 @@ use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
 use crate::cli::host::advice;
 use crate::cli::output::{Output, aside, grouped};
+
+/// The number of backups that are read at once. A bucket has hundreds.
+const CONCURRENT_READS: usize = 16;
 
 #[derive(Debug, Serialize)]
 struct View {
@@ -67,6 +71,9 @@ struct VerifiedView {
     /// The directory to which that journal is moved.
     aside: Option<String>,
     attachment: AttachmentView,
+    /// The other files that are damaged or unreadable. Only `verify` without a name looks for them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    damaged: Option<Vec<String>>,
 }
 
 pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow::Result<()> {
@@ -86,7 +93,8 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            print_verified(&intact, (&*target, &keypair), None, false, output)
+            let damaged = name.is_none().then(|| damage::report(&*target, &intact.chain, &keypair));
+            print_verified(&intact, (&*target, &keypair), None, false, damaged.transpose()?, output)
         }
         Command::Restore { target, name, replace, dry_run } => {
             let target = target_of(config, &target)?;
@@ -104,14 +112,15 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             let restorer = Restorer::new(&data_dir, Some(&*target), unix_seconds());
             if dry_run {
                 advice::consult(config, |_| restorer.check_secrets(genesis, &keypair, backups))?;
-                return print_verified(&intact, (&*target, &keypair), Some(&plan), false, output);
+                let source = (&*target, &keypair);
+                return print_verified(&intact, source, Some(&plan), false, None, output);
             }
             advice::consult(config, |_| restorer.restore_secrets(genesis, &keypair, backups))?;
             if !data_dir.has_genesis() {
                 data_dir.adopt(genesis)?;
             }
             plan.run()?;
-            print_verified(&intact, (&*target, &keypair), Some(&plan), true, output)?;
+            print_verified(&intact, (&*target, &keypair), Some(&plan), true, None, output)?;
             restorer.mark_game(genesis, &keypair)?;
             let next =
                 advice::consult(config, |guide| guide.after_replacement(&keypair, &*target))?;
@@ -165,13 +174,23 @@ fn list(data_dir: &DataDir, target: &dyn Target, output: Output) -> anyhow::Resu
     if backups.is_empty() && unreadable.is_empty() {
         aside(&format!("there are no backups in {}", describe(target)));
     }
-    let attachments = AttachmentView::read_all(target, &backups, keypair);
+    let attachments = read_each(&backups, |backup| AttachmentView::read(target, backup, keypair));
     let view = |(backup, attachment)| View { attachment: Some(attachment), ..View::of(backup) };
     let views: Vec<View> = backups.iter().zip(attachments).map(view).collect();
     if output.json || !views.is_empty() {
         output.answer(&views, || views.iter().map(|view| view.words() + "\n").collect())?;
     }
     all_readable(&unreadable)
+}
+
+/// Returns the results of `read` for each of `backups`, in order.
+fn read_each<T: Send>(backups: &[Backup], read: impl Fn(&Backup) -> T + Sync) -> Vec<T> {
+    let read_share = &|share: &[Backup]| share.iter().map(&read).collect::<Vec<_>>();
+    std::thread::scope(|scope| {
+        let shares = backups.chunks(backups.len().div_ceil(CONCURRENT_READS).max(1));
+        let threads: Vec<_> = shares.map(|share| scope.spawn(move || read_share(share))).collect();
+        threads.into_iter().flat_map(|thread| thread.join().expect("errors are returned")).collect()
+    })
 }
 
 /// Names a target in which nothing was found, and says so if it is a missing directory.
@@ -300,15 +319,15 @@ pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     loaded.ok_or_else(|| Usage(advice::guide(data_dir).missing_identity().to_string()).into())
 }
 
-/// Whether `error` concerns the backup `name`.
-fn is_about(error: &BackupError, name: &str) -> bool {
+/// Returns the name or path of the file that `error` concerns.
+fn file_of(error: &BackupError) -> Option<&str> {
     match error {
         BackupError::NotBackup { name: file }
         | BackupError::Foreign { name: file, .. }
         | BackupError::Damaged { name: file, .. }
         | BackupError::Missing { name: file, .. }
-        | BackupError::Io { place: file, .. } => file.contains(name),
-        BackupError::Journal(_) | BackupError::Exists { .. } => false,
+        | BackupError::Io { place: file, .. } => Some(file),
+        BackupError::Journal(_) | BackupError::Exists { .. } => None,
     }
 }
 
@@ -328,7 +347,11 @@ fn select(
     // Without a genesis, the key's most recent backup determines the network.
     let Some(found) = wanted.max_by_key(|backup| Some(backup.origin.network) == network).cloned()
     else {
-        listing.unreadable.retain(|error| name.is_none_or(|name| is_about(error, name)));
+        if let Some(name) = name {
+            listing
+                .unreadable
+                .retain(|error| file_of(error).is_some_and(|file| file.contains(name)));
+        }
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
         let missing = Usage(format!("there is no backup {name} in {}", describe(target)));
         return Err(listing.unreadable.pop().map_or(missing.into(), Into::into));
@@ -367,6 +390,7 @@ fn print_verified(
     (target, keypair): (&dyn Target, &Keypair),
     plan: Option<&Restore<'_>>,
     restored: bool,
+    damaged: Option<Vec<String>>,
     output: Output,
 ) -> anyhow::Result<()> {
     let last = chain.last().expect("a verified chain has a backup");
@@ -377,6 +401,7 @@ fn print_verified(
     }
     let view = VerifiedView {
         attachment,
+        damaged,
         backup: last.name.clone(),
         files: chain.len(),
         height: verified.height.0,

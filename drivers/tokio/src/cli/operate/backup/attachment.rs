@@ -8,9 +8,6 @@ use serde::Serialize;
 use crate::cli::exit::sentence;
 use crate::cli::output::plain;
 
-/// The number of attachments that are read at once. A bucket has hundreds.
-const CONCURRENT_READS: usize = 16;
-
 #[derive(Debug, Serialize)]
 pub(super) struct AttachmentView {
     name: String,
@@ -53,22 +50,6 @@ impl AttachmentView {
         let is_secret = |name: &String| layout::find(name).is_some_and(|row| row.is_secret);
         let (secrets, others) = files.into_iter().partition(is_secret);
         Self { name: attachment_name(&backup.name), state, secrets, others, error }
-    }
-
-    /// Like [`read`](Self::read), for each of `backups` in order.
-    pub(super) fn read_all(
-        target: &dyn Target,
-        backups: &[Backup],
-        keypair: Option<&Keypair>,
-    ) -> Vec<Self> {
-        let read = move |backups: &[Backup]| -> Vec<Self> {
-            backups.iter().map(|backup| Self::read(target, backup, keypair)).collect()
-        };
-        std::thread::scope(|scope| {
-            let shares = backups.chunks(backups.len().div_ceil(CONCURRENT_READS).max(1));
-            let threads: Vec<_> = shares.map(|share| scope.spawn(move || read(share))).collect();
-            threads.into_iter().flat_map(|it| it.join().expect("errors are returned")).collect()
-        })
     }
 
     pub(super) fn words(&self) -> String {

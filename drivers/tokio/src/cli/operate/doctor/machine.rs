@@ -14,7 +14,7 @@ use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 
-use super::{Finding, check};
+use super::{Finding, check, forecast};
 use crate::cli::exit::sentence;
 use crate::cli::operate::backup_wait;
 
@@ -41,6 +41,10 @@ pub(super) fn checks(
     }
     if let Some(origin) = origin(data_dir).filter(|_| data_dir.game_backups().exists()) {
         checks.push(check("game backups", game_backups(data_dir, origin)));
+    }
+    if role == Role::Full {
+        let warnings = forecast::warnings(config, data_dir);
+        checks.extend(warnings.into_iter().map(|warning| check("disk space", Ok(warning))));
     }
     checks
 }

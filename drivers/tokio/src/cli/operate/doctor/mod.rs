@@ -2,6 +2,7 @@
 
 mod address;
 mod bluetooth;
+mod forecast;
 mod gateways;
 mod machine;
 mod running;
