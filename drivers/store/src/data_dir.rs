@@ -295,9 +295,25 @@ impl DataDir {
             Ok(bytes) => {
                 StoredKeys::decode(&bytes).map_err(|reason| DataDirError::NotKeys { path, reason })
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(StoredKeys::nothing()),
-            Err(source) => Err(DataDirError::Io { path, source }),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(DataDirError::Io { path, source: error })
+            }
+            // An interrupted restore must not make the network public.
+            Err(_) if self.has_unreadable_keys() => {
+                let source = io::Error::other(format!(
+                    "a restore has moved it to {}; repeat that restore, or fix the file's \
+                     permissions and move it back",
+                    layout::UNREADABLE_KEYS
+                ));
+                Err(DataDirError::Io { path, source })
+            }
+            Err(_) => Ok(StoredKeys::nothing()),
         }
+    }
+
+    /// Returns whether a restore has moved aside network keys that it could not read.
+    pub(crate) fn has_unreadable_keys(&self) -> bool {
+        self.path.join(layout::UNREADABLE_KEYS).symlink_metadata().is_ok()
     }
 
     /// Stores the keys of a private network.

@@ -354,6 +354,17 @@ pub(crate) fn unfinished(path: &Path) -> PathBuf {
     name.into()
 }
 
+/// Returns `path` with the first numbered `suffix` that no file has.
+pub(crate) fn unused(path: &Path, suffix: fn(u64) -> String) -> PathBuf {
+    let numbered = |number| {
+        let mut name = path.as_os_str().to_owned();
+        name.push(suffix(number));
+        PathBuf::from(name)
+    };
+    let mut paths = (1..u64::MAX).map(numbered);
+    paths.find(|path| path.symlink_metadata().is_err()).expect("a directory has fewer entries")
+}
+
 /// Lets a test fill the disk of its thread, or end its writes as a kill would.
 #[cfg(test)]
 pub(crate) mod quota {

@@ -14,6 +14,7 @@ use crate::journal::Origin;
 
 /// The seconds by which a backup's date may be ahead of the clock.
 const CLOCK_TOLERANCE: u64 = 5 * 60;
+const WEEK: u64 = 7 * 24 * 60 * 60;
 
 /// The backups of one key in one network.
 #[derive(Debug)]
@@ -95,6 +96,13 @@ impl<'a> Catalog<'a> {
         if let Some(error) = self.unreadable.first() {
             return Some(format!("{error}; old backups are not pruned until it is removed"));
         }
+        if let Some(name) = self.cut_off() {
+            return Some(format!(
+                "{name} cannot be restored, because older backups were deleted. If a job or a \
+                 bucket's lifecycle rule deletes backups by age, remove it: the node prunes them \
+                 itself. This warning ends a week after the next backup"
+            ));
+        }
         let name = &self.backups.iter().find(|backup| self.is_future(backup))?.name;
         Some(format!(
             "{name} is dated in the future; if the clock is correct, make a new backup, and then \
@@ -102,7 +110,23 @@ impl<'a> Catalog<'a> {
         ))
     }
 
-    /// Verifies `last` and the backups that it needs.
+    /// Returns the name of a pair whose predecessor is gone, which pruning never causes. It still
+    /// does for a week after the node has backed up those blocks again.
+    fn cut_off(&self) -> Option<&str> {
+        let pairs = Pairs::of(&self.backups);
+        let is_cut_off = |pair: &&Backup| {
+            let replaces = |new: &&Backup| new.created > pair.created && new.after < pair.after;
+            pair.after > Height(0)
+                && !self.is_future(pair)
+                && pairs.contains(pair)
+                && !self.backups.iter().any(|base| pair.extends(base))
+                && (self.backups.iter().find(replaces))
+                    .is_none_or(|new| self.now < new.created.saturating_add(WEEK))
+        };
+        self.backups.iter().find(is_cut_off).map(|pair| pair.name.as_str())
+    }
+
+    /// Verifies `last`, or its copy if it cannot be read, and the backups that it needs.
     pub fn verify(&mut self, last: &Backup, keypair: &Keypair) -> Result<Intact, Unusable> {
         let target = self.target;
         let (chain, verified) = self.read(last, |chain| verify((target, chain), keypair))?;
@@ -117,7 +141,8 @@ impl<'a> Catalog<'a> {
         for backup in self.ranked() {
             match self.verify(&backup, keypair) {
                 Ok(intact) => {
-                    let attachment = Attachment::read(self.target, &backup, keypair);
+                    let last = intact.chain.last().unwrap_or(&backup);
+                    let attachment = Attachment::read(self.target, last, keypair);
                     choice.warnings.extend(attachment.err().map(Into::into));
                     choice.intact = Some(intact);
                     chosen = Some(backup);
@@ -170,12 +195,13 @@ impl<'a> Catalog<'a> {
         last: &Backup,
         mut read: impl FnMut(&[Backup]) -> Result<T, Unusable>,
     ) -> Result<(Vec<Backup>, T), Unusable> {
+        let mut last = last.clone();
         let mut usable = self.backups.clone();
         let mut damage = None;
         let mut unreadable = None;
         let failure = loop {
             usable.retain(|backup| !self.damaged.contains(&backup.name));
-            let chain = match chain(&usable, last) {
+            let chain = match chain(&usable, &last) {
                 Ok(chain) => chain,
                 Err(missing) => break damage.unwrap_or(missing.into()),
             };
@@ -185,9 +211,12 @@ impl<'a> Catalog<'a> {
             };
             if let Unusable::Backup(BackupError::Io { place, .. }) = &error
                 && let Some(file) = chain.iter().find(|file| place.ends_with(&file.name))
-                && file != last
-                && usable.iter().any(|copy| copy != file && copy.is_same_as(file))
+                && let Some(copy) =
+                    usable.iter().find(|copy| *copy != file && copy.is_same_as(file))
             {
+                if *file == last {
+                    last = copy.clone();
+                }
                 usable.retain(|backup| backup != file);
                 unreadable = Some(error);
                 continue;

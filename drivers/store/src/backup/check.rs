@@ -8,7 +8,7 @@ use super::attachment::Attachment;
 use super::file::Reader;
 use super::pairs::{Pairs, with_copies};
 use super::read::replay_from;
-use super::{Backup, BackupError, Catalog, Target, Unusable};
+use super::{Backup, BackupError, Catalog, Target, Unusable, attachment_name};
 
 /// The number of pairs at the end of a chain that are replayed. Two show that they fit together.
 const REPLAYED_PAIRS: usize = 2;
@@ -19,6 +19,15 @@ impl Catalog<'_> {
         let blocks = authenticate(self.target, backup, keypair);
         let files = Attachment::read_stored(self.target, &backup.name, backup.origin, keypair);
         blocks.err().into_iter().chain(files.err()).collect()
+    }
+
+    /// Returns the attachments that have the older idempotency keys of `backup`, but are missing.
+    pub fn missing_holders(&self, backup: &Backup, keypair: &Keypair) -> Vec<String> {
+        // Damage and read errors are among the faults.
+        let files = Attachment::read_stored(self.target, &backup.name, backup.origin, keypair);
+        let holders = files.iter().flatten().flat_map(Attachment::holders);
+        let missing = holders.filter(|name| matches!(self.target.read_attachment(name), Ok(None)));
+        missing.map(|name| attachment_name(&name)).collect()
     }
 
     /// Returns the last block of a pair in `chain` that has lost a copy, if there is one.
@@ -57,8 +66,10 @@ impl Catalog<'_> {
         let first = if reads_all { 0 } else { recent(&chain) };
         for index in first..chain.len() {
             let copies = with_copies(&self.backups, &chain[index..=index]);
-            let read = copies.iter().try_for_each(|copy| authenticate(self.target, copy, keypair));
-            if let Err(error) = read {
+            let read =
+                || copies.iter().try_for_each(|copy| authenticate(self.target, copy, keypair));
+            // One failed request to a bucket is no reason to upload a year again.
+            if let Err(error) = read().or_else(|_| read()) {
                 tracing::warn!(%error, "backing up its blocks again; check the target's disk");
                 chain.truncate(index);
                 break;

@@ -86,46 +86,52 @@ impl<'a> Subject<'a> {
         self.draft(catalog, base, chain.unwrap_or_default())?.add_to(catalog)
     }
 
-    /// Creates a [cumulative](pairs) backup. It reads the last pairs before it extends them, or all
-    /// of them if it `reads_all`, and backs up again whatever follows a damaged one.
-    pub(super) fn create_cumulative(
+    /// Creates a [pair](pairs) that follows the `chain` of pairs. Between the two copies of a full
+    /// backup, it calls `make_room`, so that it needs no more space than one did.
+    pub(super) fn create_pair(
         &self,
         catalog: &mut Catalog<'_>,
-        reads_all: bool,
+        chain: &[Backup],
+        make_room: impl FnOnce(&mut Catalog<'_>),
     ) -> Result<Backup, BackupError> {
+        let draft = self.draft(catalog, chain.last(), chain.to_vec())?;
+        let first = draft.add_to(catalog)?;
+        if first.after == Height(0) {
+            make_room(catalog);
+            return draft.add_to(catalog);
+        }
+        draft.add_to(catalog).inspect_err(|_| {
+            // It is useless alone, and the next backups need its space.
+            if catalog.target.remove(&first.name).is_ok() {
+                catalog.backups.retain(|backup| *backup != first);
+            }
+        })
+    }
+
+    /// Returns the most recent chain of pairs on the journal's branch, which may be empty, or `None`
+    /// if one full backup is smaller than a pair.
+    pub(super) fn extensible_pairs(
+        &self,
+        catalog: &Catalog<'_>,
+    ) -> Result<Option<Vec<Backup>>, JournalError> {
         let (Some(oldest), Some(cumulative), Some(latest)) =
             (self.oldest_block()?, catalog.latest_cumulative(), catalog.latest())
         else {
-            return self.create(catalog, None);
+            return Ok(None);
         };
         if !pairs::is_worthwhile(oldest, cumulative.newest, latest.newest) {
-            return self.create(catalog, None);
+            return Ok(None);
         }
-        let chain = self.extensible_pairs(catalog, oldest)?;
-        let mut chain = catalog.intact_pairs(chain, reads_all, self.keypair);
-        let base = pairs::base(&chain, catalog.now).cloned();
-        chain.retain(|pair| base.as_ref().is_some_and(|base| pair.newest <= base.newest));
-        let draft = self.draft(catalog, base.as_ref(), chain)?;
-        draft.add_to(catalog)?;
-        draft.add_to(catalog)
-    }
-
-    /// Returns the most recent chain of pairs on the journal's branch, which may be empty.
-    fn extensible_pairs(
-        &self,
-        catalog: &Catalog<'_>,
-        oldest: Height,
-    ) -> Result<Vec<Backup>, JournalError> {
         for chain in Pairs::of(&catalog.backups).chains() {
             let (Some(full), Some(last)) = (chain.first(), chain.last()) else { continue };
             // Otherwise the backups of a node that prunes its journal would grow without limit.
             let is_recent = full.newest >= oldest;
             let is_future = chain.iter().any(|pair| catalog.is_future(pair));
             if is_recent && !is_future && self.has_last_block(last)? {
-                return Ok(chain);
+                return Ok(Some(chain));
             }
         }
-        Ok(Vec::new())
+        Ok(Some(Vec::new()))
     }
 
     /// Prepares the backup that follows `base`, which is the end of `chain`.

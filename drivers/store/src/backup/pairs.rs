@@ -106,12 +106,12 @@ pub(super) fn is_worthwhile(oldest: Height, cumulative: Height, latest: Height) 
     oldest <= Height(1) || held / MIN_PERIODS >= period
 }
 
-/// Returns the member of a chain of `pairs` that a new pair extends at the time `now`.
-pub(super) fn base(pairs: &[Backup], now: u64) -> Option<&Backup> {
+/// Returns the part of a chain of `pairs` that a new pair extends at the time `now`.
+pub(super) fn base(pairs: &[Backup], now: u64) -> &[Backup] {
     let is_long = |from: &Backup, to: u64| to.saturating_sub(from.created) >= MERGE_SECONDS;
-    let merged = pairs.windows(2).rfind(|link| is_long(&link[0], link[1].created));
-    let merged = merged.map(|link| &link[1]).or(pairs.first())?;
-    if is_long(merged, now) { Some(merged) } else { pairs.last() }
+    let long = pairs.windows(2).rposition(|link| is_long(&link[0], link[1].created));
+    let merged = long.map_or(0, |index| index + 1);
+    if pairs.get(merged).is_some_and(|last| is_long(last, now)) { &pairs[..=merged] } else { pairs }
 }
 
 #[cfg(test)]
@@ -147,7 +147,7 @@ mod tests {
         ];
         for (days, today, expected) in cases {
             let pairs: Vec<_> = days.iter().map(pair).collect();
-            let day = base(&pairs, today * DAY).map(|base| base.created / DAY);
+            let day = base(&pairs, today * DAY).last().map(|base| base.created / DAY);
             assert_eq!(day, expected, "{days:?} on day {today}");
         }
     }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 
-use super::{Backup, BackupError, Catalog, Retention, Subject, Target, Unusable, claimed_height};
+use super::{
+    Backup, BackupError, Catalog, Retention, Subject, Target, Unusable, claimed_height, pairs,
+};
 
 const HOUR: u64 = 60 * 60;
 /// The interval between incremental backups.
@@ -28,8 +30,8 @@ pub struct Schedule {
     created: Option<Backup>,
     /// The time at which it last read all pairs that it extends.
     reread: Option<u64>,
-    /// Whether it has pruned since the last cumulative backup.
-    has_pruned: bool,
+    /// The time at which it has pruned, unless it has made a cumulative backup since.
+    pruned: Option<u64>,
     /// Whether the next run makes a backup, however recent the last one is.
     is_due: bool,
 }
@@ -52,7 +54,7 @@ impl Schedule {
         retention: Retention::Seconds(KEPT_DAYS * 24 * HOUR),
         created: None,
         reread: None,
-        has_pruned: false,
+        pruned: None,
         is_due: false,
     };
 
@@ -64,7 +66,7 @@ impl Schedule {
         retention: Retention::Full(4),
         created: None,
         reread: None,
-        has_pruned: false,
+        pruned: None,
         is_due: false,
     };
 
@@ -100,8 +102,7 @@ impl Schedule {
     ) -> Result<(Height, Option<String>), BackupError> {
         let mut catalog = Catalog::open(target, subject.origin(), now)?;
         let damage = subject.damage()?.map(|damage| damage.to_string());
-        let base = subject.base(&mut catalog, self.created.as_ref())?;
-        let created = subject.create(&mut catalog, base.as_ref())?;
+        let created = self.create_incremental(subject, &mut catalog)?;
         let problem = damage.or_else(|| catalog.shortfall(&created)).or_else(|| catalog.problem());
         Ok((created.newest, problem))
     }
@@ -116,6 +117,10 @@ impl Schedule {
         latest: impl Fn(&Backup),
     ) -> Result<Run, Unusable> {
         let mut catalog = Catalog::open(target, subject.origin(), now)?;
+        // After one failed read, a pair would look lost, and everything after it be written again.
+        if catalog.unreadable.iter().any(|error| matches!(error, BackupError::Io { .. })) {
+            catalog = Catalog::open(target, subject.origin(), now)?;
+        }
         let age = |backup: Option<&Backup>| {
             backup
                 .map_or(Duration::MAX, |last| Duration::from_secs(now.saturating_sub(last.created)))
@@ -126,23 +131,34 @@ impl Schedule {
         // Incremental backups continue past damage that an earlier one covers.
         let is_cumulative =
             age(catalog.latest_cumulative()) >= self.cumulative_every && damage.is_none();
-        let mut problem = damage.map(|damage| damage.to_string());
         // It stays due after a failure.
-        self.is_due |= is_cumulative || wait.is_zero();
-        if self.is_due {
-            let created = if is_cumulative {
-                self.create_cumulative(subject, &mut catalog)?
-            } else {
-                let base = subject.base(&mut catalog, self.created.as_ref())?;
-                subject.create(&mut catalog, base.as_ref())?
-            };
-            latest(&created);
-            problem = problem.or_else(|| catalog.shortfall(&created));
-            self.has_pruned &= !is_cumulative && created.after > Height(0);
-            self.created = Some(created);
+        self.is_due |= wait.is_zero();
+        let mut created = is_cumulative.then(|| self.create_cumulative(subject, &mut catalog));
+        // A target without room for a pair still gets its incremental backups, and is still pruned.
+        let failure = created.take_if(|result| result.is_err());
+        if created.is_none() && self.is_due {
+            created = Some(self.create_incremental(subject, &mut catalog));
+        }
+        let mut problem = damage.map(|damage| damage.to_string());
+        if let Some(Ok(created)) = &created {
+            latest(created);
+            problem = problem.or_else(|| catalog.shortfall(created));
+            if is_cumulative && failure.is_none() || created.after == Height(0) {
+                self.pruned = None;
+            }
+            self.created = Some(created.clone());
             self.is_due = false;
             wait = self.every;
         }
+        let is_pruning_due =
+            self.pruned.is_none_or(|last| now.abs_diff(last) >= self.cumulative_every.as_secs());
+        let pruned = is_pruning_due.then(|| self.prune(subject, &mut catalog));
+        failure.or(created).transpose()?;
+        pruned.transpose()?;
+        Ok(Run { wait, problem: problem.or_else(|| catalog.problem()) })
+    }
+
+    fn prune(&mut self, subject: Subject<'_>, catalog: &mut Catalog<'_>) -> Result<(), Unusable> {
         if matches!(self.retention, Retention::Full(_)) {
             // Nobody tends these backups, so a damaged file that is superseded must not stop pruning.
             let height = Some(catalog.height());
@@ -150,30 +166,57 @@ impl Schedule {
                 matches!(error, BackupError::Io { .. }) || claimed_height(error) >= height
             });
         }
-        if !self.has_pruned && catalog.unreadable.is_empty() {
-            for old in catalog.obsolete(self.retention, Some(subject.keypair))?.iter().rev() {
-                target.remove(&old.name)?;
-            }
-            for left in target.leftovers(now.saturating_sub(UNFINISHED_HOURS * HOUR))? {
-                target.remove_leftover(&left)?;
-            }
-            self.has_pruned = true;
+        if !catalog.unreadable.is_empty() {
+            return Ok(());
         }
-        Ok(Run { wait, problem: problem.or_else(|| catalog.problem()) })
+        let target = catalog.target;
+        for old in catalog.obsolete(self.retention, Some(subject.keypair))?.iter().rev() {
+            target.remove(&old.name)?;
+            catalog.backups.retain(|backup| backup != old);
+        }
+        for left in target.leftovers(catalog.now.saturating_sub(UNFINISHED_HOURS * HOUR))? {
+            target.remove_leftover(&left)?;
+        }
+        self.pruned = Some(catalog.now);
+        Ok(())
     }
 
+    fn create_incremental(
+        &self,
+        subject: Subject<'_>,
+        catalog: &mut Catalog<'_>,
+    ) -> Result<Backup, BackupError> {
+        let base = subject.base(catalog, self.created.as_ref())?;
+        subject.create(catalog, base.as_ref())
+    }
+
+    /// Reads the last pairs before it extends them, or all of them once a week, and backs up again
+    /// whatever follows a damaged one.
     fn create_cumulative(
         &mut self,
         subject: Subject<'_>,
         catalog: &mut Catalog<'_>,
     ) -> Result<Backup, BackupError> {
+        let Some(listed) = subject.extensible_pairs(catalog)? else {
+            return subject.create(catalog, None);
+        };
         let now = catalog.now;
         let reads_all = self.reread.is_none_or(|last| now.abs_diff(last) >= REREAD_SECONDS);
-        let created = subject.create_cumulative(catalog, reads_all)?;
-        if reads_all {
+        let chain = catalog.intact_pairs(listed.clone(), reads_all, subject.keypair);
+        if reads_all && chain == listed {
             self.reread = Some(now);
         }
-        Ok(created)
+        let base = pairs::base(&chain, now);
+        if base != chain {
+            match subject.create_pair(catalog, base, |_| {}) {
+                Ok(merged) => return Ok(merged),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot merge a month's backups; check the free space");
+                }
+            }
+        }
+        // The run prunes again, and reports any error.
+        subject.create_pair(catalog, &chain, |catalog| drop(self.prune(subject, catalog)))
     }
 }
 

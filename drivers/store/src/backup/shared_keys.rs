@@ -96,6 +96,12 @@ impl Attachment {
         Ok(())
     }
 
+    /// Returns the names of the backups with which it shares keys.
+    pub(super) fn holders(&self) -> Vec<String> {
+        let holders = self.reference().into_iter().flat_map(|reference| reference.holders);
+        holders.map(|holder| holder.name).collect()
+    }
+
     fn reference(&self) -> Option<Reference> {
         let bytes = self.get(ENTRY)?;
         decode(bytes, bytes.len()).ok()
@@ -132,10 +138,10 @@ fn read_holders(
         Attachment::read_stored(target, &backup.name, backup.origin, keypair).ok().flatten()
     };
     let [previous, last] = ancestors.last_chunk()?;
-    let names = match read(last)?.reference() {
-        Some(reference) => reference.holders.into_iter().map(|holder| holder.name).collect(),
-        None => vec![previous.name.clone(), last.name.clone()],
-    };
+    let mut names = read(last)?.holders();
+    if names.is_empty() {
+        names = vec![previous.name.clone(), last.name.clone()];
+    }
     let whole_log = |name: String| {
         let holder = read(ancestors.iter().find(|backup| backup.name == name)?);
         let mut holder = holder.filter(|holder| holder.get(ENTRY).is_none())?;

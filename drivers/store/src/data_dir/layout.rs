@@ -2,6 +2,8 @@
 //! follow it, and tests compare it with the manual and with the files that real nodes write.
 
 pub(crate) const NETWORK_KEYS: &str = "network-keys";
+/// The place to which a restore moves those keys if it cannot read them.
+pub(crate) const UNREADABLE_KEYS: &str = "network-keys.1.unreadable";
 pub(crate) const GROUP_LINK: &str = "group-link";
 pub(crate) const NIGHTS: &str = "nights";
 /// A copy of `nights` that turned up after the game had continued without it.
@@ -63,7 +65,7 @@ pub const TABLE: &[Row] = &[
     ]),
     Row::network(&["journal.damaged-*", "history.redb.damaged"]),
     Row::directory(&["bitcraps.toml", "s3.toml", "api.token", "events.token", "gateway"]).secret(),
-    Row::directory(&["identity.damaged-*", "*.unfinished"]).secret(),
+    Row::directory(&["identity.damaged-*", "*.unfinished", "*.unreadable"]).secret(),
     Row::directory(&["set-aside-*", "restore-source"]).secret(),
     Row::directory(&["audit", "log", "plugins", "moved"]),
     Row::directory(&["backup-target", "backup-verified", "game-backups.skipped"]),

@@ -136,7 +136,7 @@ impl Drop for Indexer {
 }
 
 /// Returns the height that the index of a stopped node has reached, or 0 if it cannot be read.
-/// It changes nothing.
+/// It is only a lower bound: a crash can lose ten minutes of empty blocks. It changes nothing.
 pub(crate) fn indexed_height(data_dir: &Path, network: NetworkId) -> Height {
     let store = Store::new(data_dir, network);
     let is_open = store.inspect().is_ok();

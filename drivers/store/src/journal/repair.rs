@@ -139,6 +139,12 @@ impl Repair {
     /// Performs the repair, or with `dry_run` only its checks. The caller must have held the data
     /// directory's lock since the plan was made.
     pub fn run(&self, dry_run: bool) -> Result<(), JournalError> {
+        self.check()?;
+        if dry_run { Ok(()) } else { self.write() }
+    }
+
+    /// Fails if the permissions or the free space would stop the repair. It changes nothing.
+    pub(crate) fn check(&self) -> Result<(), JournalError> {
         if !self.is_needed() {
             return Ok(());
         }
@@ -147,9 +153,13 @@ impl Repair {
             Some(source) => source.bytes,
             None => 0,
         };
-        Replacement::check(&self.directory, bytes)?;
+        Replacement::check(&self.directory, bytes)
+    }
+
+    /// Performs the repair, without its [checks](Self::check).
+    pub(crate) fn write(&self) -> Result<(), JournalError> {
         match self.source.as_ref().filter(|source| source.height > Height(0)) {
-            _ if dry_run => Ok(()),
+            _ if !self.is_needed() => Ok(()),
             None => set_aside(&self.directory, self.aside.as_deref()),
             Some(source) if self.keeps_votes => source.with_votes()?.commit(self.aside.as_deref()),
             Some(source) => {

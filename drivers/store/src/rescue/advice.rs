@@ -60,7 +60,7 @@ pub(super) enum Remedy {
     Restore(Option<String>),
     /// Look for blocks elsewhere, because no known backup is usable.
     FindBackup,
-    /// Make the files readable that a restore would replace.
+    /// Make the genesis or the network's keys readable.
     FixFiles,
     /// Run `key import`.
     ImportKey,
@@ -108,6 +108,8 @@ impl Advice {
         let needs_blocks = start.hosts || role.map_or(survey.is_founder, Role::is_sole);
         match problem {
             Problem::OtherKey | Problem::NoNetwork => false,
+            // The start itself fails on the file, with the exit code for that.
+            Problem::NoKeys if self.remedy == Remedy::FixFiles => false,
             // Without the flag, `host` would wait for its own vote forever.
             Problem::NotRestored | Problem::HidesGame => start.hosts && !start.accepts_loss,
             Problem::Moved(_)
@@ -145,10 +147,11 @@ fn without_network(survey: &Survey, vacancy: Vacancy) -> (Option<Problem>, Remed
 }
 
 fn with_network(survey: &Survey) -> (Option<Problem>, Remedy) {
-    // Without options, a plan objects only to an unreadable file, and a survey has only the keys.
-    let Ok(plan) = plan(&survey.facts, &Options::default()) else {
+    // The file may have a newer key than its copies.
+    if survey.facts.unreadable.contains_key(NETWORK_KEYS) {
         return (Some(Problem::NoKeys), Remedy::FixFiles);
-    };
+    }
+    let plan = plan(&survey.facts, &Options::default());
     if plan.changed.contains(NETWORK_KEYS) && !merge::has_key(&survey.facts.files) {
         return (Some(Problem::NoKeys), restore_from(survey, survey.configured.as_ref()));
     }

@@ -83,7 +83,7 @@ impl Guide<'_> {
             Some(Problem::OtherKey) if !start.hosts => {}
             Some(_) => warnings.push(text),
         }
-        warnings.extend(self.unknown_privacy_warning());
+        warnings.extend(self.key_warnings());
         warnings.extend(self.sibling_warnings());
         Ok(warnings)
     }
@@ -210,8 +210,7 @@ fn replace_damaged(
     import: impl FnOnce() -> Result<Identity, IdentityError>,
 ) -> Result<Identity, IdentityError> {
     let failed = |source| IdentityError::Io { path: path.to_owned(), source };
-    let mut names = (1..u64::MAX).map(|number| path.with_extension(format!("damaged-{number}")));
-    let aside = names.find(|name| !name.exists()).expect("a directory has fewer entries");
+    let aside = files::unused(path, |number| format!(".damaged-{number}"));
     Lock::check(home)?;
     files::rename(path, &aside).map_err(failed)?;
     import().or_else(|error| files::rename(&aside, path).map_err(failed).and(Err(error)))

@@ -6,7 +6,7 @@ use std::path::Path;
 use bitcraps_api::user_text::line;
 
 use super::blocks::Source;
-use super::facts::{Effect, Occupant, Role};
+use super::facts::{Effect, Occupant, Role, Unreadable};
 use super::inspect::{Inspection, voteless_role};
 use super::plan::{Plan, Write};
 use super::{ACCEPTED, Message, is_game, markers, set_aside};
@@ -53,6 +53,10 @@ impl Inspection<'_> {
                 }
                 Write::Identity(from) => set_aside::copy_identity(from, data_dir)?,
                 Write::File(name, content) => write_file(&home.join(name), content)?,
+                Write::Keep(name, Unreadable { aside, .. }) => {
+                    files::rename(home.join(name), aside)
+                        .map_err(BackupError::at(aside, "create"))?;
+                }
                 Write::Remove(name) => remove_file(&home.join(name))?,
                 Write::GameBackups => {
                     let path = data_dir.game_backups();
@@ -108,7 +112,7 @@ impl Source<'_> {
     /// Fails if the chain cannot replace the journal at `directory`. It changes nothing.
     pub(super) fn check(&self, directory: &Path) -> Result<(), BackupError> {
         match self {
-            Self::Journal(repair) => Ok(repair.run(true)?),
+            Self::Journal(repair) => Ok(repair.check()?),
             Self::Backups(splice) => {
                 // The blocks from an old journal need space too.
                 let bytes = splice
@@ -122,7 +126,7 @@ impl Source<'_> {
     /// Replaces the journal at `directory` with the chain, which has this `effect`.
     pub(super) fn write(&self, directory: &Path, effect: &Effect) -> Result<(), BackupError> {
         match self {
-            Self::Journal(repair) => Ok(repair.run(false)?),
+            Self::Journal(repair) => Ok(repair.write()?),
             Self::Backups(splice) => {
                 let mut new = Replacement::begin(directory, splice.origin, true)?;
                 splice.visit(|records| new.extend(records))??;

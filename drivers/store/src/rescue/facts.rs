@@ -26,10 +26,11 @@ pub(super) struct Facts {
     pub(super) genesis: Vec<u8>,
     /// What has to make room for the game. The other facts describe the directory without it.
     pub(super) occupant: Option<Occupant>,
-    /// The directory's files that exist. Those that are `unreadable` are empty.
+    /// The directory's files that can be read, and those that exist but cannot.
     pub(super) files: Attachment,
-    /// The error of each file that exists, but cannot be read.
-    pub(super) unreadable: BTreeMap<String, String>,
+    pub(super) unreadable: BTreeMap<String, Unreadable>,
+    /// The errors of the targets, earlier journals and copies that the other facts leave out.
+    pub(super) uncompared: Vec<String>,
     pub(super) is_genesis_intact: bool,
     pub(super) is_game: bool,
     pub(super) journal: Journal,
@@ -45,6 +46,14 @@ pub(super) struct Facts {
     pub(super) copies: Vec<Snapshot>,
     /// The best of the copies that an earlier restore lacked.
     pub(super) overdue: Option<Snapshot>,
+}
+
+/// A file that cannot be read. It may be newer than any copy, so it is never overwritten.
+#[derive(Clone, Default)]
+pub(super) struct Unreadable {
+    pub(super) error: String,
+    /// The unused path to which a restore moves it.
+    pub(super) aside: PathBuf,
 }
 
 /// The content of a data directory that gives way to another game, and moves to `place`.
@@ -149,8 +158,6 @@ pub(super) struct Survey {
     /// The places of the game's own backups, and of the configured target.
     pub(super) local: String,
     pub(super) configured: Option<String>,
-    /// The errors of the places that cannot be compared with the journal.
-    pub(super) unreachable: Vec<String>,
     pub(super) is_configured_unreachable: bool,
     /// The greatest height that a backup or an earlier journal claims.
     pub(super) claimed_height: Height,
@@ -179,7 +186,7 @@ pub(super) struct Vacancy {
 impl Facts {
     /// Returns whether the directory has the file `name`, readable or not.
     pub(super) fn has(&self, name: &str) -> bool {
-        self.files.0.contains_key(name)
+        self.files.0.contains_key(name) || self.unreadable.contains_key(name)
     }
 }
 

@@ -7,7 +7,7 @@ use bitcraps_api::user_text::line;
 use bitcraps_protocol::block::Height;
 
 use super::advice::{Advice, Remedy};
-use super::facts::Journal;
+use super::facts::{Facts, Journal, Unreadable};
 use super::inspect::is_founder;
 use super::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use super::words::{Shell, grouped};
@@ -102,7 +102,7 @@ impl Guide<'_> {
     pub fn reminders(&self) -> Vec<Message> {
         let skipped =
             markers::skipped_target(self.data_dir).map(|place| self.skipped_backups(&place));
-        let warnings = self.unknown_privacy_warning().into_iter().chain(skipped);
+        let warnings = self.key_warnings().chain(skipped);
         warnings.chain(self.sibling_warnings()).collect()
     }
 
@@ -189,7 +189,12 @@ impl Guide<'_> {
         let Advice { survey, .. } = advice;
         let stray = survey.stray.iter().map(|(place, backup)| self.stray_warning(place, backup));
         let other = survey.other_game.iter().map(|other| self.other_game(other));
-        survey.unreachable.iter().map(|error| uncompared(error)).chain(stray).chain(other).collect()
+        let mut warnings = survey.facts.uncompared_warnings();
+        // Otherwise they are the next step.
+        if advice.remedy != Remedy::FixFiles {
+            warnings.extend(survey.facts.unreadable.values().map(Unreadable::advice));
+        }
+        warnings.into_iter().chain(stray).chain(other).collect()
     }
 
     pub(super) fn stray_warning(&self, place: &str, backup: &Backup) -> Message {
@@ -224,7 +229,7 @@ impl Guide<'_> {
             (Remedy::Restore(None), _) => self.shell.restore_step(Purpose::Restore, Argument::None),
             (Remedy::FindBackup, problem) => self.search_steps(problem),
             (Remedy::FixFiles, _) => {
-                advice.survey.facts.unreadable.values().cloned().map(Message::from).collect()
+                advice.survey.facts.unreadable.values().map(Unreadable::advice).collect()
             }
             (Remedy::ImportKey, Some(Problem::OtherKey)) => self.restore_other_key(),
             (Remedy::ImportKey, _) => {
@@ -333,6 +338,19 @@ impl Guide<'_> {
             .and(last_resorts)
     }
 
+    /// Returns the doubts that a restore has left about the network's keys.
+    pub(super) fn key_warnings(&self) -> impl Iterator<Item = Message> {
+        let unreadable = self.data_dir.has_unreadable_keys().then(|| {
+            format!(
+                "a restore could not read the network's keys, and moved them to `{}` in {}. If \
+                 they are newer than the backups, move them back; otherwise delete that file.",
+                layout::UNREADABLE_KEYS,
+                self.home()
+            )
+        });
+        self.unknown_privacy_warning().into_iter().chain(unreadable.map(Message::from))
+    }
+
     pub(super) fn unknown_privacy_warning(&self) -> Option<Message> {
         markers::is_privacy_unknown(self.data_dir).then(|| {
             let cause = "the game was restored from backups without their `.files`, which hold a \
@@ -427,9 +445,17 @@ impl Guide<'_> {
     }
 }
 
-/// Returns the warning about backups that cannot be read, because of `error`.
-pub(super) fn uncompared(error: &str) -> Message {
-    format!("cannot compare the game with its backups: {error}").into()
+impl Facts {
+    pub(super) fn uncompared_warnings(&self) -> Vec<Message> {
+        let warning = |error| format!("cannot compare the game with its backups: {error}").into();
+        self.uncompared.iter().map(warning).collect()
+    }
+}
+
+impl Unreadable {
+    pub(super) fn advice(&self) -> Message {
+        format!("{}; check its permissions", self.error).into()
+    }
 }
 
 impl Notice {

@@ -13,7 +13,9 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 
 use super::blocks::{self, Source};
-use super::facts::{BOT_KEYS, Basis, Facts, GENESIS, Journal, Occupant, Role, Snapshot};
+use super::facts::{
+    BOT_KEYS, Basis, Facts, GENESIS, Journal, Occupant, Role, Snapshot, Unreadable,
+};
 use super::merge::{Dating, is_certain, settings};
 use super::moving::importing_height;
 use super::stale::{Rank, Stale};
@@ -22,8 +24,10 @@ use crate::backup::attachment::{Attachment, NETWORK_KEYS};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable};
 use crate::data_dir::DataDir;
 use crate::data_dir::layout::{self, Scope};
-use crate::history;
 use crate::journal::{self, Aside, JournalError, Loss, Origin, Recovery, Scanner, Tip, tips};
+use crate::{files, history};
+
+type ReadJournal = fn(&DataDir, &Genesis, Origin) -> Result<Journal, JournalError>;
 
 /// A stopped node's data directory, with the targets that may hold its backups.
 #[derive(Debug)]
@@ -99,7 +103,7 @@ impl<'a> Restorer<'a> {
         keypair: &'a Keypair,
         occupant: Option<Occupant>,
     ) -> Result<Inspection<'a>, Unusable> {
-        let mut inspection = self.inspect_directory(genesis, keypair, occupant)?;
+        let mut inspection = self.inspect_directory(genesis, keypair, occupant, Journal::read)?;
         let mut catalogs = inspection.catalogs()?;
         let site = inspection.facts.site(self.data_dir);
         let found = blocks::find(&site, &inspection.genesis, keypair, &mut catalogs)?;
@@ -121,7 +125,14 @@ impl<'a> Restorer<'a> {
         keypair: &'a Keypair,
         (target, chain): (&dyn Target, &[Backup]),
     ) -> Result<Inspection<'a>, BackupError> {
-        let mut inspection = self.inspect_directory(genesis.clone(), keypair, None)?;
+        // The journal is about to be replaced, so one that cannot be diagnosed is only damaged.
+        let read: ReadJournal = |data_dir, genesis, origin| {
+            Journal::read(data_dir, genesis, origin).or_else(|_| {
+                let heights = Journal::measure(data_dir, origin)?;
+                Ok(Journal { problem: Some(Problem::Damaged), ..heights })
+            })
+        };
+        let mut inspection = self.inspect_directory(genesis.clone(), keypair, None, read)?;
         // The backups of larger networks are too costly to read once more.
         let hosts = is_founder(genesis, keypair.peer())
             && !inspection.facts.is_game
@@ -137,11 +148,13 @@ impl<'a> Restorer<'a> {
         genesis: Genesis,
         keypair: &'a Keypair,
         occupant: Option<Occupant>,
+        read_journal: ReadJournal,
     ) -> Result<Inspection<'a>, JournalError> {
         let names = layout::attached().map(|(name, _)| name);
         let mut facts = self.read_files(names, occupant);
         let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        facts.journal = Journal::read(&facts.site(self.data_dir), &genesis, origin)?;
+        facts.journal = read_journal(&facts.site(self.data_dir), &genesis, origin)?;
+        facts.uncompared.append(&mut facts.journal.unreadable);
         facts.genesis = genesis.encode();
         Ok(Inspection { facts, restorer: self, genesis, keypair, source: None })
     }
@@ -152,22 +165,20 @@ impl<'a> Restorer<'a> {
         names: impl IntoIterator<Item = String>,
         occupant: Option<Occupant>,
     ) -> Facts {
-        let mut facts = Facts { occupant, ..Facts::default() };
+        let uncompared = self.remembered.iter().filter_map(|disk| disk.clone().err()).collect();
+        let mut facts = Facts { occupant, uncompared, ..Facts::default() };
         for name in names.into_iter().chain([GENESIS, BOT_KEYS].map(str::to_owned)) {
             let path = self.data_dir.directory().join(&name);
-            let content = match fs::read(&path) {
-                _ if facts.occupant.as_ref().is_some_and(|other| other.takes(&name)) => continue,
-                Ok(content) => content,
-                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            match fs::read(&path) {
+                _ if facts.occupant.as_ref().is_some_and(|other| other.takes(&name)) => {}
+                Ok(content) => drop(facts.files.0.insert(name, content)),
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
                 Err(error) => {
-                    let error = BackupError::at(&path, "read")(error);
-                    let advice =
-                        "check its permissions, or move it away so that a restore can replace it";
-                    facts.unreadable.insert(name.clone(), format!("{error}; {advice}"));
-                    Vec::new()
+                    let error = BackupError::at(&path, "read")(error).to_string();
+                    let aside = files::unused(&path, |number| format!(".{number}.unreadable"));
+                    facts.unreadable.insert(name, Unreadable { error, aside });
                 }
-            };
-            facts.files.0.insert(name, content);
+            }
         }
         let site = facts.site(self.data_dir);
         Facts { is_genesis_intact: site.genesis().is_ok(), is_game: is_game(&site), ..facts }
@@ -199,7 +210,7 @@ impl<'a> Inspection<'a> {
         let (data_dir, origin, keypair) = (self.restorer.data_dir, self.origin(), self.keypair);
         let (facts, directory) = (&mut self.facts, journal::directory(data_dir.directory()));
         for catalog in catalogs {
-            facts.copies.extend(attachments(catalog, keypair, usize::MAX)?);
+            facts.copies.extend(attachments(catalog, keypair, usize::MAX, &mut facts.uncompared)?);
         }
         facts.copies.sort_by_key(|(rank, _)| Reverse(*rank));
         if facts.occupant.is_none() {
@@ -262,14 +273,7 @@ impl Journal {
         origin: Origin,
     ) -> Result<Self, JournalError> {
         let directory = journal::directory(data_dir.directory());
-        let mut found = Self { height: highest_block(&directory, origin)?, ..Self::default() };
-        for path in Aside::Damaged.list(&directory)? {
-            match highest_block(&path, origin) {
-                Ok(height) => found.earlier_height = found.earlier_height.max(height),
-                // It must not stop a game whose journal works.
-                Err(error) => found.unreadable.push(error.to_string()),
-            }
-        }
+        let mut found = Self::measure(data_dir, origin)?;
         let is_prepared = || journal::is_prepared_for(&directory, origin.peer).unwrap_or_default();
         if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
             found.problem = Some(Problem::Damaged);
@@ -279,6 +283,20 @@ impl Journal {
             found.voteless = voteless_role(data_dir, genesis, origin)?;
         } else if Recovery::open(&directory, origin)?.opened().journal_lost {
             found.problem = Some(Problem::Empty);
+        }
+        Ok(found)
+    }
+
+    /// Reads only the heights.
+    fn measure(data_dir: &DataDir, origin: Origin) -> Result<Self, JournalError> {
+        let directory = journal::directory(data_dir.directory());
+        let mut found = Self { height: highest_block(&directory, origin)?, ..Self::default() };
+        for path in Aside::Damaged.list(&directory)? {
+            match highest_block(&path, origin) {
+                Ok(height) => found.earlier_height = found.earlier_height.max(height),
+                // It must not stop a game whose journal works.
+                Err(error) => found.unreadable.push(error.to_string()),
+            }
         }
         Ok(found)
     }
@@ -372,11 +390,13 @@ fn files_origin(files: &Attachment, catalogs: &[Catalog<'_>], keypair: &Keypair)
 
 /// Reads the highest and the most recent intact attachment, among `limit` backups each.
 /// They differ after a restore, which does not undo a rotation of the network's key. If neither has
-/// that key, the node may have lost it, so earlier attachments are searched too.
+/// that key, the node may have lost it, so earlier attachments are searched too. Those that cannot be
+/// read must not prevent the restore of a public network, so their errors are only `skipped`.
 pub(super) fn attachments(
     catalog: &Catalog<'_>,
     keypair: &Keypair,
     limit: usize,
+    skipped: &mut Vec<String>,
 ) -> Result<Vec<Snapshot>, BackupError> {
     let recent = || catalog.backups.iter().rev().take(limit);
     let mut found = Vec::new();
@@ -384,10 +404,11 @@ pub(super) fn attachments(
     found.extend(first_intact(catalog.target, recent(), keypair)?);
     let has_keys = |(_, files): &Snapshot| files.0.contains_key(NETWORK_KEYS);
     if !found.is_empty() && !found.iter().any(has_keys) {
-        let mut earlier = recent().skip(1);
-        // An old file that cannot be read must not prevent the restore of a public network.
-        let next = || first_intact(catalog.target, earlier.by_ref(), keypair).ok().flatten();
-        let mut certain = std::iter::from_fn(next).filter(|(_, copy)| is_certain(copy));
+        let read = |backup| {
+            let copy = first_intact(catalog.target, [backup], keypair);
+            copy.inspect_err(|error| skipped.push(error.to_string())).ok()?
+        };
+        let mut certain = recent().skip(1).filter_map(read).filter(|(_, copy)| is_certain(copy));
         if !found.iter().any(|(_, copy)| is_certain(copy)) {
             found.extend(certain.next());
         }
@@ -435,7 +456,7 @@ fn ranked<'a>(catalogs: &'a [Catalog<'_>]) -> Vec<(&'a dyn Target, &'a Backup)> 
 }
 
 /// Reads the first intact attachment of `backups`.
-fn first_intact<'a>(
+pub(super) fn first_intact<'a>(
     target: &dyn Target,
     backups: impl IntoIterator<Item = &'a Backup>,
     keypair: &Keypair,

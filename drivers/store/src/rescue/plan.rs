@@ -3,10 +3,10 @@
 //! The order of the writes makes a restore safe in a crash: a repetition completes it, and no state
 //! in between can start as a public game or pass for another node's directory.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::facts::{Effect, Facts, GENESIS, Occupant, Options, Role};
+use super::facts::{Effect, Facts, GENESIS, Occupant, Options, Role, Unreadable};
 use super::{Problem, merge};
 use crate::backup::attachment::Attachment;
 use crate::data_dir::layout::{
@@ -22,6 +22,8 @@ pub(super) struct Plan {
     pub(super) changed: BTreeSet<String>,
     /// Whether the game comes from friends, and neither they nor a backup have its options.
     pub(super) lacks_options: bool,
+    /// The unreadable files that stay where they are.
+    pub(super) unreadable: BTreeMap<String, Unreadable>,
     /// The files that exist after the writes so far.
     present: BTreeSet<String>,
     /// Whether the directory is a game's after those writes.
@@ -36,6 +38,8 @@ pub(super) enum Write {
     Identity(PathBuf),
     /// Creates or replaces a file.
     File(String, Vec<u8>),
+    /// Moves a file that cannot be read out of the way.
+    Keep(String, Unreadable),
     /// Removes a file.
     Remove(String),
     /// Makes the directory [a game's](super::is_game).
@@ -77,21 +81,20 @@ pub(super) enum Objection {
     ForeignLink,
     /// The game in the directory has to stay, for this reason.
     Occupied(&'static str),
-    /// A file with this error would be replaced, although it may be the newest copy.
-    Unreadable(String),
 }
 
-/// Plans `game restore`.
-pub(super) fn plan(facts: &Facts, options: &Options) -> Result<Plan, Objection> {
-    if options.takes_back && options.lacks_backups {
-        return Err(Objection::NoLaterBackups);
+/// Returns the reason to refuse `game restore`, if there is one.
+pub(super) fn objection(facts: &Facts, options: &Options) -> Option<Objection> {
+    match facts.occupant {
+        _ if options.takes_back && options.lacks_backups => Some(Objection::NoLaterBackups),
+        _ if options.is_link_foreign => Some(Objection::ForeignLink),
+        Some(Occupant::Game { obstacle, .. }) => obstacle.map(Objection::Occupied),
+        Some(Occupant::Network { .. }) | None => None,
     }
-    if options.is_link_foreign {
-        return Err(Objection::ForeignLink);
-    }
-    if let Some(Occupant::Game { obstacle: Some(obstacle), .. }) = facts.occupant {
-        return Err(Objection::Occupied(obstacle));
-    }
+}
+
+/// Plans a `game restore` that has no [`objection`].
+pub(super) fn plan(facts: &Facts, options: &Options) -> Plan {
     let mut plan = Plan::new(facts);
     let unresolved = if facts.effect.is_some() { None } else { facts.journal.problem };
     plan.restored = Restored { effect: facts.effect.clone(), unresolved, ..Restored::default() };
@@ -131,16 +134,15 @@ pub(super) fn plan(facts: &Facts, options: &Options) -> Result<Plan, Objection> 
             plan.writes.extend(options.target.clone().map(Write::FollowDisk));
         }
     }
-    plan.unless_unreadable(facts).map_err(Objection::Unreadable)
+    plan
 }
 
-/// Plans the writes that precede the genesis and the journal of `backup restore`. It fails with the
-/// error of an unreadable file that it would replace.
-pub(super) fn before_replacement(facts: &Facts) -> Result<Plan, String> {
+/// Plans the writes that precede the genesis and the journal of `backup restore`.
+pub(super) fn before_replacement(facts: &Facts) -> Plan {
     let mut plan = Plan::new(facts);
     plan.merge_files(facts, None);
     plan.announce_game(facts);
-    plan.unless_unreadable(facts)
+    plan
 }
 
 /// Plans the writes that follow the journal of `backup restore` or an import.
@@ -152,8 +154,9 @@ pub(super) fn after_replacement(facts: &Facts) -> Plan {
 
 impl Plan {
     fn new(facts: &Facts) -> Self {
-        let present = facts.files.0.keys().cloned().collect();
-        Self { present, is_game: facts.is_game, ..Self::default() }
+        let unreadable = facts.unreadable.clone();
+        let present = facts.files.0.keys().chain(unreadable.keys()).cloned().collect();
+        Self { present, unreadable, is_game: facts.is_game, ..Self::default() }
     }
 
     fn merge_files(&mut self, facts: &Facts, link: Option<&Attachment>) {
@@ -168,6 +171,7 @@ impl Plan {
         // After the files and before the journal, so that a repetition completes either.
         match merged.stale {
             Some(record) => self.write(STALE_FILES, record.encode()),
+            None if facts.unreadable.contains_key(STALE_FILES) => {}
             None => self.remove(STALE_FILES),
         }
         self.restored.are_files_stale = merged.are_files_stale;
@@ -236,22 +240,21 @@ impl Plan {
 
     fn write(&mut self, name: &str, content: Vec<u8>) {
         self.present.insert(name.to_owned());
-        self.changed.insert(name.to_owned());
-        self.writes.push(Write::File(name.to_owned(), content));
+        self.change(name, Write::File(name.to_owned(), content));
     }
 
     fn remove(&mut self, name: &str) {
         if self.present.remove(name) {
-            self.changed.insert(name.to_owned());
-            self.writes.push(Write::Remove(name.to_owned()));
+            self.change(name, Write::Remove(name.to_owned()));
         }
     }
 
-    fn unless_unreadable(self, facts: &Facts) -> Result<Self, String> {
-        match self.changed.iter().find_map(|name| facts.unreadable.get(name)) {
-            Some(error) => Err(error.clone()),
-            None => Ok(self),
+    fn change(&mut self, name: &str, write: Write) {
+        if let Some((name, file)) = self.unreadable.remove_entry(name) {
+            self.writes.push(Write::Keep(name, file));
         }
+        self.changed.insert(name.to_owned());
+        self.writes.push(write);
     }
 }
 

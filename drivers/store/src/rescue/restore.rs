@@ -9,8 +9,7 @@ use bitcraps_protocol::keyring::StoredKeys;
 use data_encoding::HEXLOWER;
 
 use super::advice::{Advice, Remedy};
-use super::facts::{GENESIS, Occupant, Options, Survey};
-use super::guide::uncompared;
+use super::facts::{Facts, GENESIS, Journal, Occupant, Options, Survey, Unreadable};
 use super::inspect::{Inspection, backed_up_genesis};
 use super::other_game::OtherGame;
 use super::plan::{self, Objection, Plan, Write};
@@ -162,16 +161,18 @@ impl Guide<'_> {
 /// The parts of `backup restore` around its genesis and journal.
 impl Restorer<'_> {
     /// Restores the files that accompany `backups`, such as a private network's keys. Call it
-    /// first, so that a crash cannot leave a public network behind.
+    /// first, so that a crash cannot leave a public network behind. Returns the warnings.
     pub fn restore_secrets(
         &self,
         genesis: &Genesis,
         keypair: &Keypair,
         backups: (&dyn Target, &[Backup]),
-    ) -> Result<(), Refusal> {
+    ) -> Result<Vec<Message>, Unusable> {
         let inspection = self.inspect_backups(genesis, keypair, backups)?;
-        inspection.execute(&mut plan_secrets(&inspection)?)?;
-        Ok(())
+        let mut plan = plan::before_replacement(&inspection.facts);
+        inspection.check(&plan)?;
+        inspection.execute(&mut plan)?;
+        Ok(unread_warnings(&inspection.facts, &plan, "moved"))
     }
 
     /// Fails if [`restore_secrets`](Self::restore_secrets) would. It changes nothing.
@@ -180,22 +181,31 @@ impl Restorer<'_> {
         genesis: &Genesis,
         keypair: &Keypair,
         backups: (&dyn Target, &[Backup]),
-    ) -> Result<(), Refusal> {
-        plan_secrets(&self.inspect_backups(genesis, keypair, backups)?).map(drop)
+    ) -> Result<Vec<Message>, Unusable> {
+        let inspection = self.inspect_backups(genesis, keypair, backups)?;
+        let plan = plan::before_replacement(&inspection.facts);
+        inspection.check(&plan)?;
+        Ok(unread_warnings(&inspection.facts, &plan, "would move"))
     }
 
     /// Makes the data directory [a game's](is_game), if the key hosts one in its new journal.
     pub fn mark_game(&self, genesis: &Genesis, keypair: &Keypair) -> Result<(), Unusable> {
-        let inspection = self.inspect_directory(genesis.clone(), keypair, None)?;
+        let inspection = self.inspect_directory(genesis.clone(), keypair, None, Journal::read)?;
         inspection.execute(&mut plan::after_replacement(&inspection.facts)).map(drop)
     }
 }
 
-fn plan_secrets(inspection: &Inspection<'_>) -> Result<Plan, Refusal> {
-    let plan = plan::before_replacement(&inspection.facts);
-    let plan = plan.map_err(|unreadable| Refusal::Usage(unreadable.into()))?;
-    inspection.check(&plan)?;
-    Ok(plan)
+/// Names everything that could not be read, and says where `plan` has `moved` it.
+fn unread_warnings(facts: &Facts, plan: &Plan, moved: &str) -> Vec<Message> {
+    let warning = |(name, file): (&String, &Unreadable)| {
+        if plan.unreadable.contains_key(name) {
+            return file.advice();
+        }
+        let (error, aside) = (&file.error, line(&file.aside.to_string_lossy()));
+        format!("{error}. It may be newer than the backups, so the restore {moved} it to {aside}")
+            .into()
+    };
+    facts.unreadable.iter().map(warning).chain(facts.uncompared_warnings()).collect()
 }
 
 impl Run<'_> {
@@ -210,9 +220,6 @@ impl Run<'_> {
             let stray = self.advise(inspection.origin())?.survey.stray;
             let stray = stray.map(|(place, backup)| self.guide.stray_warning(&place, &backup));
             report.warnings.extend(stray);
-        }
-        if let Some(Err(error)) = &self.restorer.remembered {
-            report.warnings.push(uncompared(error));
         }
         report.warnings.extend(other);
         Ok(report)
@@ -234,13 +241,15 @@ impl Run<'_> {
         }
         let has_game = |target: &&dyn Target| self.has_game(*target, inspection.origin());
         let used = restorer.configured.filter(has_game).map(|target| target.place());
-        let notice = guide.notice(&self.advise(inspection.origin())?, used.as_deref());
+        let mut notice = guide.notice(&self.advise(inspection.origin())?, used.as_deref());
         let mut next = notice.message();
         // The operator has asked for a target that has only another game.
         if other.is_some() && !restorer.named().iter().any(has_game) {
             let rest = format!("The rest applies only to the game in {}.", guide.home());
             next = Message::from(other.take()).and(rest).and(next);
         }
+        // The advice repeats what still cannot be read.
+        notice.warnings.retain(|warning| !warnings.contains(warning));
         warnings.extend(notes.into_iter().chain(other).chain(notice.warnings));
         Ok(Report { next: Some(next), ..report })
     }
@@ -250,11 +259,15 @@ impl Run<'_> {
         let Some(mut inspection) = self.find_game()? else { return Err(self.nothing_found()) };
         let mut warnings = Vec::new();
         let origin = inspection.origin();
+        inspection.facts.uncompared.extend(self.request.source.and_then(RestoreSource::unread));
         if let Some((source, effect)) = self.request.source.zip(inspection.facts.effect.as_mut()) {
             warnings = source.compare(origin, effect);
         }
-        let plan = plan::plan(&inspection.facts, &self.options(&inspection)?);
-        let plan = plan.map_err(|objection| Refusal::Usage(self.explain(objection)))?;
+        let options = self.options(&inspection)?;
+        if let Some(objection) = plan::objection(&inspection.facts, &options) {
+            return Err(Refusal::Usage(self.explain(objection)));
+        }
+        let plan = plan::plan(&inspection.facts, &options);
         inspection.check(&plan)?;
         Ok((inspection, plan, warnings))
     }
@@ -348,7 +361,6 @@ impl Run<'_> {
                 !self.had_key,
                 self.argument(),
             )),
-            Objection::Unreadable(error) => error.into(),
         }
     }
 
@@ -368,12 +380,15 @@ impl Run<'_> {
         let other =
             other.filter(|other| other.has_own_key || restored.effect.is_none() || !self.had_key);
         let other = other.map(|other| guide.other_game(&other));
+        let unread = unread_warnings(&inspection.facts, &plan, verbs[0]);
         if let problem @ Some(_) = restored.failure() {
             let advice = Advice { problem, remedy: Remedy::FindBackup, survey: Survey::default() };
-            let causes = Message::from(self.absence.clone()).and(other);
+            let causes =
+                Message::from(self.absence.clone()).and(Message::from_iter(unread)).and(other);
             return Err(Refusal::Unsafe(causes.and(guide.notice(&advice, None).message())));
         }
         let mut warnings: Vec<_> = self.absence.iter().cloned().chain(source_warnings).collect();
+        warnings.extend(unread);
         if plan.lacks_options {
             let advice = match restored.files.iter().any(|name| name == HOST_OPTIONS) {
                 true => "The printed start has those that you last typed here",
@@ -492,8 +507,9 @@ impl Run<'_> {
     }
 
     fn nothing_found(&self) -> Refusal {
-        if let Some(error) = self.restorer.read_files([], None).unreadable.remove(GENESIS) {
-            return Refusal::Usage(error.into());
+        let facts = self.restorer.read_files([], None);
+        if let Some(genesis) = facts.unreadable.get(GENESIS) {
+            return Refusal::Usage(genesis.advice());
         }
         let usual = "the game's genesis is missing, and no readable backup was found.";
         let shell = &self.guide.shell;
@@ -503,7 +519,8 @@ impl Run<'_> {
                 .restore_step(Purpose::NameSource, Argument::AnyTarget)
                 .and(shell.restore_step(Purpose::AskFriend, Argument::Friend)),
         };
-        Refusal::Usage(self.absence.clone().unwrap_or_else(|| usual.into()).and(steps))
+        let cause = self.absence.clone().unwrap_or_else(|| usual.into());
+        Refusal::Usage(cause.and(Message::from_iter(facts.uncompared_warnings())).and(steps))
     }
 
     fn has_game(&self, target: &dyn Target, origin: Origin) -> bool {

@@ -42,6 +42,8 @@ use crate::{Identity, files};
 const SCRATCH: &str = "restore-source";
 /// The workspace with the copy of the source's identity.
 pub(super) const KEY: &str = "key";
+/// The folders at the root of a disk that only the operating system can read.
+const SYSTEM_FOLDERS: [&str; 2] = ["lost+found", "System Volume Information"];
 /// The depth of a search. A default data directory is five folders below the root of its disk.
 const MAX_DEPTH: usize = 6;
 /// The number of folders after which a search gives up.
@@ -56,6 +58,8 @@ pub struct RestoreSource {
     is_export: bool,
     /// Whether the search has left folders out.
     pub(super) is_partial: bool,
+    /// The error of the first folder or backup that the search could not read.
+    unread: Option<String>,
     /// The folders with backups of any key.
     folders: Vec<PathBuf>,
     /// Other data directories, each with its key.
@@ -78,6 +82,7 @@ impl RestoreSource {
             path: path.map(Path::to_owned),
             is_export: false,
             is_partial: false,
+            unread: None,
             folders: Vec::new(),
             directories: Vec::new(),
             unused: Vec::new(),
@@ -293,6 +298,19 @@ impl RestoreSource {
         }
     }
 
+    pub(super) fn unread(&self) -> Option<String> {
+        self.unread.clone()
+    }
+
+    /// Records that the search cannot open `path`, unless that is usual on any disk.
+    fn note_unread(&mut self, path: &Path, error: io::Error) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_usual = name.starts_with(['.', '$']) || SYSTEM_FOLDERS.contains(&&*name);
+        if !is_usual && error.kind() != io::ErrorKind::NotFound {
+            self.unread.get_or_insert(BackupError::at(path, "read")(error).to_string());
+        }
+    }
+
     pub(super) fn place(&self) -> Option<String> {
         self.path.as_ref().map(|path| path.display().to_string())
     }
@@ -319,7 +337,7 @@ impl RestoreSource {
         Ok(())
     }
 
-    /// Searches `root` breadth first. Links and unreadable folders are skipped.
+    /// Searches `root` breadth first. Links to folders are skipped.
     fn search(&mut self, root: &Path) {
         let home = self.data_dir.directory();
         let own = Identity::outside(home).ok().flatten().map(|own| own.address.peer);
@@ -332,9 +350,16 @@ impl RestoreSource {
                 continue;
             }
             let mut is_target = false;
-            for entry in fs::read_dir(&path).into_iter().flatten().flatten() {
+            let entries = fs::read_dir(&path).map_err(|error| self.note_unread(&path, error));
+            for entry in entries.into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
-                is_target |= name.ends_with(backup::EXTENSION);
+                // Other programs use the same suffix.
+                if !is_target && name.ends_with(backup::EXTENSION) && entry.path().is_file() {
+                    match File::open(entry.path()) {
+                        Ok(_) => is_target = Self::is_backup(&entry.path()),
+                        Err(error) => self.note_unread(&entry.path(), error),
+                    }
+                }
                 let is_foreign =
                     ["bots", SCRATCH].contains(&&*name) || name.starts_with(set_aside::PREFIX);
                 let is_wanted = if owner.is_some() {
@@ -349,11 +374,7 @@ impl RestoreSource {
                 }
             }
             self.directories.extend(owner.map(|peer| (DataDir::new(&path), peer)));
-            // Other programs use the same suffix.
-            let is_ours = |file: &PathBuf| {
-                has_suffix(file, backup::EXTENSION) && file.is_file() && Self::is_backup(file)
-            };
-            if is_target && files::entries(&path).is_ok_and(|files| files.iter().any(is_ours)) {
+            if is_target {
                 self.folders.push(path);
             }
         }

@@ -137,7 +137,8 @@ impl Stale {
 /// Records that the node starts, so that `.files` that turn up later do not replace its settings.
 /// The caller must hold the data directory's lock.
 pub fn keep_settings(data_dir: &DataDir) -> Result<(), DataDirError> {
-    let Some(stale) = Stale::read(data_dir).filter(|own| !own.has_started) else { return Ok(()) };
+    let stale = data_dir.read(STALE_FILES)?.and_then(|text| Stale::decode(text.as_bytes()));
+    let Some(stale) = stale.filter(|own| !own.has_started) else { return Ok(()) };
     data_dir.write(STALE_FILES, &Stale { has_started: true, ..stale }.encode())
 }
 

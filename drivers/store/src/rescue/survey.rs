@@ -8,11 +8,11 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
-use super::facts::{Journal, Survey, Vacancy};
-use super::inspect::{attachments, is_founder};
+use super::facts::{Facts, Journal, Survey, Vacancy};
+use super::inspect::{attachments, first_intact, is_founder};
 use super::other_game::OtherGame;
 use super::{Move, Problem, Restorer, blocks, elsewhere, is_loss_accepted, merge, set_aside};
-use crate::backup::attachment::NETWORK_KEYS;
+use crate::backup::attachment::{BACKUP_TARGET, NETWORK_KEYS};
 use crate::backup::{self, Backup, BackupError, Catalog, Target, Unusable};
 use crate::files;
 use crate::journal::{self, JournalError, Origin, Scanner, Tip, tips};
@@ -34,13 +34,12 @@ pub enum Key<'a> {
 impl Restorer<'_> {
     pub(super) fn survey(&self, key: Key<'_>) -> Result<Survey, Unusable> {
         let mut survey = Survey {
-            facts: self.read_files([NETWORK_KEYS.to_owned()], None),
+            facts: self.read_files([NETWORK_KEYS, BACKUP_TARGET].map(str::to_owned), None),
             moved: Move::of(self.data_dir),
             was_played: files::bytes_in(&self.data_dir.game_backups()) > 0,
             is_loss_accepted: is_loss_accepted(self.data_dir),
             local: self.local.place(),
             configured: self.configured.map(|target| target.place()),
-            unreachable: self.remembered.iter().filter_map(|disk| disk.clone().err()).collect(),
             ..Survey::default()
         };
         let (peer, keypair) = match key {
@@ -95,22 +94,34 @@ impl Restorer<'_> {
                 Ok(catalog) => catalogs.push(catalog),
                 Err(error) => {
                     survey.is_configured_unreachable |= survey.configured == Some(target.place());
-                    survey.unreachable.push(error.to_string());
+                    survey.facts.uncompared.push(error.to_string());
                 }
             }
         }
-        let own = Journal::read(self.data_dir, genesis, origin)?;
+        let mut own = Journal::read(self.data_dir, genesis, origin)?;
         let (height, heights) = (own.height, catalogs.iter().map(Catalog::height));
         survey.claimed_height = heights.fold(own.earlier_height, Height::max);
-        survey.unreachable.extend_from_slice(&own.unreadable);
+        survey.facts.uncompared.append(&mut own.unreadable);
         survey.facts.journal = own;
         survey.is_founder = is_founder(genesis, peer);
         if let Some(keypair) = keypair
             && !merge::has_key(&survey.facts.files)
         {
-            let read = |catalog| attachments(catalog, keypair, QUICK_SEARCH);
-            survey.facts.copies = catalogs.iter().flat_map(read).flatten().collect();
-            survey.facts.copies.retain(|(_, copy)| merge::has_key(copy));
+            let Facts { copies, uncompared, .. } = &mut survey.facts;
+            for catalog in &catalogs {
+                match attachments(catalog, keypair, QUICK_SEARCH, uncompared) {
+                    Ok(found) => copies.extend(found),
+                    // Another attachment may still show that the game is private.
+                    Err(error) => {
+                        uncompared.push(error.to_string());
+                        let read = |backup| first_intact(catalog.target, [backup], keypair).ok()?;
+                        copies.extend(
+                            catalog.backups.iter().rev().take(QUICK_SEARCH).filter_map(read),
+                        );
+                    }
+                }
+            }
+            copies.retain(|(_, copy)| merge::has_key(copy));
         }
 
         let symptom = survey.symptom();

@@ -20,7 +20,7 @@ use bitcraps_protocol::journal::Entry;
 use tempfile::TempDir;
 
 use self::machine::{INTERVAL, Machine, START_SECONDS};
-use super::advice::Advice;
+use super::advice::{Advice, Remedy};
 use super::facts::Options;
 use super::inspect::Inspection;
 use super::plan::Plan;
@@ -88,7 +88,6 @@ impl Restorer<'_> {
     ) -> Result<(Inspection<'a>, Plan), Refusal> {
         let inspection = self.inspect(genesis.clone(), keypair, None)?;
         let plan = plan::plan(&inspection.facts, &Options::default());
-        let plan = plan.map_err(|objection| Refusal::Usage(format!("{objection:?}").into()))?;
         inspection.check(&plan)?;
         Ok((inspection, plan))
     }
@@ -278,7 +277,7 @@ fn advice_names_the_backup_of_a_game_that_was_restarted_from_genesis() {
 }
 
 #[test]
-fn file_that_cannot_be_read_or_written_stops_a_restore_before_any_change() {
+fn file_that_cannot_be_written_stops_a_restore_before_any_change() {
     let mut game = Game::at_height(5);
     game.machine.data_dir.write("group-link", b"secret\n").unwrap();
     game.back_up();
@@ -287,17 +286,108 @@ fn file_that_cannot_be_read_or_written_stops_a_restore_before_any_change() {
     for name in ["group-link", "genesis"] {
         let path = data_dir.directory().join(name);
         fs::remove_file(&path).unwrap();
-        for (obstacle, verb) in [(path.clone(), "read"), (files::unfinished(&path), "write")] {
+        for obstacle in [path.clone(), files::unfinished(&path)] {
             fs::create_dir(&obstacle).unwrap();
             for refused in [guide.preview(keypair, request), guide.restore(keypair, request)] {
                 let text = refused.unwrap_err().to_string();
-                assert!(text.starts_with(&format!("cannot {verb} {}: ", path.display())), "{text}");
+                assert!(text.starts_with(&format!("cannot write {}: ", path.display())), "{text}");
             }
             fs::remove_dir(&obstacle).unwrap();
         }
         assert_eq!(guide.preview(keypair, request).unwrap().restored.files, [name]);
         assert_eq!(game.restorer().restore(genesis, keypair).unwrap().files, [name]);
     }
+}
+
+/// Replaces `path` with a link to itself, which not even root can read.
+#[cfg(unix)]
+fn make_unreadable(path: &Path) {
+    fs::remove_file(path).unwrap();
+    std::os::unix::fs::symlink(path, path).unwrap();
+}
+
+#[cfg(unix)]
+#[test]
+fn restore_keeps_an_unreadable_file_beside_its_copy() {
+    let mut game = Game::at_height(5);
+    game.machine.data_dir.write("group-link", b"secret\n").unwrap();
+    game.back_up();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let (guide, request) = (guide(data_dir, game.now), Request::default());
+    for (name, number) in [("group-link", 1), ("genesis", 1), ("group-link", 2)] {
+        let path = data_dir.directory().join(name);
+        let content = fs::read(&path).unwrap();
+        make_unreadable(&path);
+        let aside = path.with_extension(format!("{number}.unreadable"));
+        for report in [guide.preview(keypair, request), guide.restore(keypair, request)] {
+            let [warning] = &report.unwrap().warnings[..] else { panic!("{name}") };
+            assert!(warning.to_string().ends_with(&format!("it to {}", aside.display())));
+        }
+        assert!(aside.is_symlink());
+        assert_eq!(fs::read(&path).unwrap(), content);
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn start_without_network_keys_warns_of_every_copy_that_it_cannot_read() {
+    let mut game = Game::at_height(5);
+    let backups = [(); 3].map(|()| game.back_up());
+    let bot = game.machine.data_dir.directory().join(facts::BOT_KEYS);
+    execute::write_file(&bot, b"").unwrap();
+    let attachments = backups.map(|backup| game.path(&backup).with_extension("files"));
+    for path in attachments.iter().chain([&bot]) {
+        let content = fs::read(path).unwrap();
+        make_unreadable(path);
+        let start = Start { hosts: true, accepts_loss: false };
+        let guide = guide(&game.machine.data_dir, game.now);
+        let [warning] = &guide.check_start(&game.machine.keypair, start).unwrap()[..] else {
+            panic!("{path:?}")
+        };
+        assert!(warning.to_string().contains(&format!("cannot read {}: ", path.display())));
+        fs::remove_file(path).unwrap();
+        fs::write(path, content).unwrap();
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn unreadable_network_keys_never_make_a_game_public() {
+    let mut game = Game::at_height(5);
+    game.machine.data_dir.keep_keys(&plans::keys(1)).unwrap();
+    let backups = [(); 2].map(|()| game.back_up());
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let (guide, path) = (guide(data_dir, game.now), data_dir.directory().join("network-keys"));
+    make_unreadable(&path);
+    assert_eq!(game.advice().remedy, Remedy::FixFiles);
+
+    // The restore is killed once it has moved the file.
+    let before = files::quota::CHANGES.replace(Some(1));
+    assert!(guide.restore(keypair, Request::default()).is_err());
+    files::quota::CHANGES.set(before);
+    files::quota::FREE.set(usize::MAX);
+    assert!(data_dir.keys().unwrap_err().to_string().contains("repeat that restore"));
+    let newest = game.path(&backups[1]).with_extension("files");
+    make_unreadable(&newest);
+    assert_eq!(game.problem(), Some(Problem::NoKeys), "the earlier copy has the key");
+
+    fs::remove_file(newest).unwrap();
+    let report = guide.restore(keypair, Request::default()).unwrap();
+    assert_eq!(data_dir.keys().unwrap().encode(), plans::keys(1));
+    assert!(report.warnings[0].to_string().contains("network-keys.1.unreadable"));
+}
+
+#[cfg(unix)]
+#[test]
+fn backup_replaces_a_journal_that_cannot_be_diagnosed() {
+    let mut game = Game::at_height(5);
+    let chain = [game.back_up()];
+    make_unreadable(&game.machine.journal().join("durable"));
+    let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+    assert!(facts::Journal::read(data_dir, genesis, game.machine.origin()).is_err());
+    let plan = Restore::plan(data_dir.directory(), (&game.target, &chain), keypair, true).unwrap();
+    game.restorer().restore_secrets(genesis, keypair, (&game.target, &chain)).unwrap();
+    assert_eq!(plan.run().unwrap(), Height(5));
 }
 
 #[test]

@@ -1,14 +1,16 @@
 //! Months of scheduled backups: what they store, and what one damaged file costs.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::{fs, io};
 
 use bitcraps_protocol::block::Height;
 
 use super::machine::{INTERVAL, START_SECONDS};
 use super::{DAY, Game, contents, files_in, flip};
 use crate::backup::attachment::Attachment;
-use crate::backup::{Backup, Retention, Schedule, Target as _};
+use crate::backup::{
+    Backup, BackupError, Directory, Found, Header, Retention, Schedule, Target, Unfinished,
+};
 use crate::idempotency_log::{FILE, HEADER};
 use crate::journal;
 
@@ -152,6 +154,121 @@ fn copy_replaces_a_file_that_is_damaged_or_cannot_be_read() {
     assert_eq!(game.catalog().lost_copy(&chain), Some(first.newest));
     flip(&game.path(&chain[0]), 300);
     assert!(!catalog.verify(&last[0], keypair).unwrap_err().is_permanent());
+}
+
+#[test]
+fn copy_replaces_the_newest_file_if_that_cannot_be_read() {
+    let mut game = Game::at_height(5);
+    let mut schedule = Schedule::NODE;
+    game.live(&mut schedule, 1);
+    let pair = game.advance(&mut schedule, DAY);
+    for (unreadable, other) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+        let (catalog, path) = (game.catalog(), game.path(unreadable));
+        let bytes = fs::read(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        let choice = catalog.choose(&game.machine.keypair).unwrap();
+        assert_eq!(choice.intact.unwrap().chain.last(), Some(other));
+        fs::write(&path, bytes).unwrap();
+    }
+}
+
+#[test]
+fn deletion_by_age_is_reported_and_repaired_at_the_next_run() {
+    let mut game = Game::at_height(5);
+    let mut schedule = Schedule::NODE;
+    game.live(&mut schedule, 4);
+    assert_eq!(game.catalog().problem(), None);
+    for old in game.catalog().backups.iter().filter(|old| old.created + 2 * DAY <= game.now) {
+        game.target.remove(&old.name).unwrap();
+    }
+    assert!(game.points().is_empty());
+    game.now += 8 * DAY;
+    assert!(game.catalog().problem().is_some(), "while the node is off");
+    game.advance(&mut schedule, HOUR);
+    assert_eq!(Vec::from_iter(game.points()), [game.now]);
+    assert!(game.catalog().problem().unwrap().contains("deletes backups by age"));
+    game.advance(&mut schedule, 7 * DAY);
+    assert_eq!(game.catalog().problem(), None);
+}
+
+/// A directory with room for this many backups.
+#[derive(Debug)]
+struct Small<'a>(&'a Directory, usize);
+
+impl Target for Small<'_> {
+    fn place(&self) -> String {
+        self.0.place()
+    }
+
+    fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError> {
+        self.0.list()
+    }
+
+    fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
+        if self.list()?.len() >= self.1 {
+            return Err(BackupError::io("small", "write")(io::ErrorKind::StorageFull.into()));
+        }
+        self.0.begin(header)
+    }
+
+    fn open(&self, name: &str) -> Result<Box<dyn io::Read + '_>, BackupError> {
+        self.0.open(name)
+    }
+
+    fn remove(&self, name: &str) -> Result<(), BackupError> {
+        self.0.remove(name)
+    }
+
+    fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
+        self.0.leftovers(began)
+    }
+
+    fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
+        self.0.remove_leftover(name)
+    }
+}
+
+#[test]
+fn first_pair_needs_no_more_room_than_a_daily_full_backup() {
+    let mut game = Game::at_height(5);
+    for _ in 0..4 {
+        assert!(game.machine.play(1, true));
+        game.machine.subject().create(&mut game.catalog(), None).unwrap();
+        game.now += DAY;
+    }
+    let mut schedule = Schedule::GAME;
+    schedule.run(game.machine.subject(), &Small(&game.target, 5), game.now, |_| {}).unwrap();
+    assert_eq!(game.catalog().backups.iter().filter(|new| new.created == game.now).count(), 2);
+}
+
+#[test]
+fn full_backups_of_the_operator_do_not_stop_pruning() {
+    let mut game = Game::at_height(5);
+    let mut schedule = Schedule::GAME;
+    for _ in 0..9 {
+        game.machine.subject().create(&mut game.catalog(), None).unwrap();
+        game.advance(&mut schedule, 6 * HOUR);
+    }
+    assert_eq!(game.spans().iter().filter(|(after, _)| *after == 0).count(), 4);
+}
+
+#[test]
+fn target_without_room_for_a_pair_is_still_written_and_pruned() {
+    for room in [0, 1] {
+        let mut game = Game::at_height(5);
+        let mut schedule = Schedule::NODE;
+        let expired = game.live(&mut schedule, 2).remove(0);
+        game.now += 31 * DAY;
+        assert!(game.machine.play(1, true));
+        let small = Small(&game.target, game.catalog().backups.len() + room);
+        let mut run = || schedule.run(game.machine.subject(), &small, game.now, |_| {});
+        let new = || game.catalog().backups.iter().filter(|new| new.created == game.now).count();
+        assert!(run().is_err());
+        assert_eq!(new(), room, "an incremental backup uses the room");
+        assert!(!game.catalog().backups.contains(&expired));
+        assert_eq!(run().unwrap().problem, None);
+        assert_eq!(new(), room + 2);
+    }
 }
 
 #[test]
@@ -318,7 +435,10 @@ fn lost_holders_cost_only_their_keys_and_are_replaced() {
     let log = game.write_keys(0..101);
     let sharing = game.advance(&mut schedule, HOUR).remove(0);
     let [first, second] = holders.map(|holder| game.path(&holder).with_extension("files"));
+    let missing = || game.catalog().missing_holders(&sharing, &game.machine.keypair);
+    assert!(missing().is_empty());
     fs::remove_file(&first).unwrap();
+    assert_eq!(missing(), [first.file_name().unwrap().to_str().unwrap()]);
     let replacement = game.advance(&mut schedule, HOUR).remove(0);
     fs::remove_file(&second).unwrap();
     assert_eq!([&sharing, &replacement].map(|backup| game.keys_in(backup)), [later, log]);

@@ -6,8 +6,10 @@ use bitcraps_protocol::wire::{decode, encode};
 
 use crate::backup::attachment::Attachment;
 use crate::rescue::advice::{Advice, Remedy};
-use crate::rescue::facts::{Basis, Facts, Journal, Occupant, Options, Role, Survey, Vacancy};
-use crate::rescue::plan::{Write, plan};
+use crate::rescue::facts::{
+    Basis, Facts, Journal, Occupant, Options, Role, Survey, Unreadable, Vacancy,
+};
+use crate::rescue::plan::{Write, objection, plan};
 use crate::rescue::{Effect, Move, Problem, Start};
 
 const HOST: Role = Role { validators: Some(1), hosts: true };
@@ -26,7 +28,7 @@ fn files(words: &str) -> Attachment {
     Attachment(words.split_whitespace().map(file).collect())
 }
 
-fn keys(version: u32) -> Vec<u8> {
+pub(super) fn keys(version: u32) -> Vec<u8> {
     StoredKeys::of(decode(&encode(&(version, [7_u8; 32])), 64).unwrap()).encode()
 }
 
@@ -82,8 +84,8 @@ fn with_journal(problem: Option<Problem>, voteless: Option<Role>, mut facts: Fac
 }
 
 fn unreadable(name: &str, mut facts: Facts) -> Facts {
-    facts.files.0.insert(name.into(), Vec::new());
-    facts.unreadable.insert(name.into(), name.into());
+    facts.files.0.remove(name);
+    facts.unreadable.insert(name.into(), Unreadable::default());
     facts
 }
 
@@ -98,6 +100,7 @@ fn outcome(facts: &Facts, options: &Options) -> String {
             Some(version) => format!("{name}={version}"),
             None => format!("{name}={}", String::from_utf8_lossy(content).trim_end()),
         },
+        Write::Keep(name, _) => format!("keep {name}"),
         Write::Remove(name) => format!("remove {name}"),
         Write::GameBackups => "game-backups".into(),
         Write::Journal => "journal".into(),
@@ -107,9 +110,9 @@ fn outcome(facts: &Facts, options: &Options) -> String {
         Write::TakeBack { forgets_votes: false } => "take back".into(),
         Write::FollowDisk(place) => format!("follow {place}"),
     };
-    match plan(facts, options) {
-        Ok(plan) => plan.writes.iter().map(describe).collect::<Vec<_>>().join(", "),
-        Err(objection) => format!("{objection:?}"),
+    match objection(facts, options) {
+        None => plan(facts, options).writes.iter().map(describe).collect::<Vec<_>>().join(", "),
+        Some(objection) => format!("{objection:?}"),
     }
 }
 
@@ -177,10 +180,18 @@ fn directory_and_backups_determine_the_writes_and_their_order() {
             with_journal(None, Some(HOST), Facts { is_game: false, ..intact() }),
             "accept loss, game-backups",
         ),
-        ("unreadable keys", unreadable("network-keys", intact()), r#"Unreadable("network-keys")"#),
-        ("unreadable genesis", unreadable("genesis", lost()), r#"Unreadable("genesis")"#),
-        ("unreadable record", unreadable("stale-files", intact()), r#"Unreadable("stale-files")"#),
-        ("an unreadable file that stays", unreadable("peers", intact()), ""),
+        (
+            "unreadable keys",
+            unreadable("network-keys", intact()),
+            "keep network-keys, network-keys=1",
+        ),
+        (
+            "unreadable genesis",
+            unreadable("genesis", Facts { is_genesis_intact: false, ..intact() }),
+            "keep genesis, genesis=G",
+        ),
+        ("unreadable record", unreadable("stale-files", intact()), ""),
+        ("an unreadable file that stays", unreadable("port", intact()), ""),
         (
             "a bot's unreadable keys prove nothing",
             unreadable("bots/1/network-keys", Facts { copies: Vec::new(), ..current("") }),

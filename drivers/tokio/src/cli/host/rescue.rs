@@ -73,6 +73,7 @@ pub(crate) async fn run(
     let (target, link) = (target.as_deref(), link.as_ref());
     let request = Request { target, source: Some(&source), link, take_back, set_aside };
     let was_moved = data_dir.moved_marker().exists();
+    let _progress = backup_wait::show_progress();
     let mut report = advice::consult(config, |guide| match dry_run {
         true => guide.preview(&keypair, request),
         false => guide.restore(&keypair, request),

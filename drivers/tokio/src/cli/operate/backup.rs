@@ -89,6 +89,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
         Command::Verify { target, name } => {
             let target = target_of(config, &target)?;
             let keypair = identity(&data_dir)?.keypair;
+            let _progress = backup_wait::show_progress();
             let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
@@ -100,6 +101,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             let target = target_of(config, &target)?;
             let keypair = identity(&data_dir)?.keypair;
             let _lock = Lock::take(data_dir.directory())?;
+            let _progress = backup_wait::show_progress();
             let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
             let genesis = &intact.verified.genesis;
             data_dir.check_network(genesis.network())?;
@@ -111,19 +113,21 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             }
             let restorer = Restorer::new(&data_dir, Some(&*target), unix_seconds());
             if dry_run {
-                advice::consult(config, |_| restorer.check_secrets(genesis, &keypair, backups))?;
+                advice::warn(&restorer.check_secrets(genesis, &keypair, backups)?);
                 let source = (&*target, &keypair);
                 return print_verified(&intact, source, Some(&plan), false, None, output);
             }
-            advice::consult(config, |_| restorer.restore_secrets(genesis, &keypair, backups))?;
+            let warnings = restorer.restore_secrets(genesis, &keypair, backups)?;
+            advice::warn(&warnings);
             if !data_dir.has_genesis() {
                 data_dir.adopt(genesis)?;
             }
             plan.run()?;
             print_verified(&intact, (&*target, &keypair), Some(&plan), true, None, output)?;
             restorer.mark_game(genesis, &keypair)?;
-            let next =
+            let mut next =
                 advice::consult(config, |guide| guide.after_replacement(&keypair, &*target))?;
+            next.warnings.retain(|warning| !warnings.contains(warning));
             advice::warn(&next.warnings);
             aside(&next.to_string());
             Ok(())

@@ -4,7 +4,7 @@
 use std::future::pending;
 use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use bitcraps_host::backup::{self, Directory, location};
@@ -26,6 +26,23 @@ const TARGET_DELAY: Duration = Duration::from_secs(1);
 const LOCAL_DELAY: Duration = Duration::from_secs(5);
 /// The time after which a comparison with the backups names the target.
 const COMPARISON_DELAY: Duration = Duration::from_secs(3);
+/// The interval between the signs of life of a restore or a verification.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Says that backups are still being read, until the result is dropped.
+pub(crate) fn show_progress() -> mpsc::Sender<()> {
+    let (is_running, ended) = mpsc::channel();
+    let began = Instant::now();
+    thread::spawn(move || {
+        while ended.recv_timeout(PROGRESS_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            aside(&format!(
+                "still reading the backups after {} seconds; a year's blocks take several minutes",
+                began.elapsed().as_secs()
+            ));
+        }
+    });
+    is_running
+}
 
 /// Runs `compare`, which blocks while it reads the target, and names the target if that lasts.
 pub(crate) fn comparing<T>(config: &Settings, compare: impl FnOnce() -> T) -> T {

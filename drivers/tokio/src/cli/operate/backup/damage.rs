@@ -28,8 +28,8 @@ pub(super) fn report(
     names.retain(|name| !name.ends_with(&attachment_name(&last.name)));
     if !names.is_empty() {
         aside(&format!(
-            "warning: other files are damaged or unreadable: {}. Check the disk, and move them out \
-             of the target; a running node then replaces those that it needs",
+            "warning: other files are damaged or unreadable: {}. Check the disk and their \
+             permissions, and verify again. Move those that stay damaged out of the target; a running node then replaces those that it needs",
             plain(&names.join(", "))
         ));
     } else if let Some(height) = catalog.lost_copy(chain) {
@@ -37,6 +37,14 @@ pub(super) fn report(
             "warning: the backup up to height {} has lost its second copy; a running node \
              replaces it within an hour",
             grouped(height.0)
+        ));
+    }
+    let holders = catalog.missing_holders(last, keypair);
+    if !holders.is_empty() {
+        aside(&format!(
+            "warning: files with this backup's older idempotency keys are missing: {}. Copy them \
+             back, or run `bitcraps backup create`",
+            plain(&holders.join(", "))
         ));
     }
     Ok(names)
