@@ -1,7 +1,7 @@
 //! The small files in which one command leaves facts for the advice of later ones.
 
 use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use bitcraps_api::endpoint::is_peer_address;
@@ -82,5 +82,9 @@ pub(super) fn is_bucket(place: &str) -> bool {
 
 /// Returns whether `place` is a directory that is missing, or empty like an unused mount point.
 pub(super) fn is_absent(place: &str) -> bool {
-    !is_bucket(place) && !Path::new(place).read_dir().is_ok_and(|mut names| names.next().is_some())
+    match Path::new(place).read_dir() {
+        _ if is_bucket(place) => false,
+        Ok(mut names) => names.next().is_none(),
+        Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
+    }
 }

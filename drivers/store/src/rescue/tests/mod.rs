@@ -308,6 +308,20 @@ fn make_unreadable(path: &Path) {
 
 #[cfg(unix)]
 #[test]
+fn unreadable_target_is_not_an_absent_disk() {
+    let disk = scratch();
+    let place = disk.path().join("backups");
+    let is_absent = || markers::is_absent(place.to_str().unwrap());
+    assert!(is_absent());
+    fs::create_dir(&place).unwrap();
+    assert!(is_absent(), "an unused mount point");
+    fs::remove_dir(&place).unwrap();
+    std::os::unix::fs::symlink(&place, &place).unwrap();
+    assert!(!is_absent());
+}
+
+#[cfg(unix)]
+#[test]
 fn restore_keeps_an_unreadable_file_beside_its_copy() {
     let mut game = Game::at_height(5);
     game.machine.data_dir.write("group-link", b"secret\n").unwrap();

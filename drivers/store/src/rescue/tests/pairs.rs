@@ -246,6 +246,7 @@ fn full_backups_of_the_operator_do_not_stop_pruning() {
     let mut game = Game::at_height(5);
     let mut schedule = Schedule::GAME;
     for _ in 0..9 {
+        game.now += 1;
         game.machine.subject().create(&mut game.catalog(), None).unwrap();
         game.advance(&mut schedule, 6 * HOUR);
     }
