@@ -316,6 +316,11 @@ impl DataDir {
         self.path.join(layout::UNREADABLE_KEYS).symlink_metadata().is_ok()
     }
 
+    /// Returns whether that restore was interrupted before it had replaced them.
+    pub(crate) fn awaits_restored_keys(&self) -> bool {
+        self.has_unreadable_keys() && self.path.join(KEYS).symlink_metadata().is_err()
+    }
+
     /// Stores the keys of a private network.
     pub fn keep_keys(&self, keys: &[u8]) -> Result<(), DataDirError> {
         self.write(KEYS, keys)

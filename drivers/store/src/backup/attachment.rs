@@ -21,6 +21,7 @@ use super::file::random_salt;
 use super::name::{Tag, Tags};
 use super::shared_keys;
 use super::{Backup, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target};
+use crate::data_dir::DataDir;
 use crate::data_dir::layout::{self, EARLIER_NIGHTS, NIGHT_RECORDS, NIGHTS};
 pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::idempotency_log;
@@ -89,6 +90,10 @@ impl Attachment {
     /// Reads the files in `data_dir`. One that is unreadable must not prevent a backup of the chain.
     /// Returns `None` if the network's keys are unreadable.
     pub(super) fn collect(data_dir: &Path) -> Option<Self> {
+        if DataDir::new(data_dir).awaits_restored_keys() {
+            tracing::warn!("the backup lacks the network's keys; repeat the interrupted restore");
+            return None;
+        }
         let mut files = BTreeMap::new();
         let is_whole = |name: &str| name != idempotency_log::FILE && !GROWING.contains(&name);
         for (name, _) in layout::attached().filter(|(name, _)| is_whole(name)) {

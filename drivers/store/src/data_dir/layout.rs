@@ -53,7 +53,7 @@ pub const TABLE: &[Row] = &[
     Row::network(&["history.redb"]).archived(),
     Row::network(&["idempotency-keys"]).secret().attached(Rule::Joined).archived(),
     Row::network(&["ticket", "group-ticket", "genesis.key", "bots", "journal.replaced-*"]).secret(),
-    Row::network(&["bluetooth-ticket"]).secret(),
+    Row::network(&["bluetooth-ticket", UNREADABLE_KEYS]).secret(),
     Row::network(&[
         "received",
         "application",

@@ -60,7 +60,7 @@ pub(super) enum Remedy {
     Restore(Option<String>),
     /// Look for blocks elsewhere, because no known backup is usable.
     FindBackup,
-    /// Make the genesis or the network's keys readable.
+    /// Make the genesis readable, or the network's keys if there is no copy of them.
     FixFiles,
     /// Run `key import`.
     ImportKey,
@@ -147,13 +147,12 @@ fn without_network(survey: &Survey, vacancy: Vacancy) -> (Option<Problem>, Remed
 }
 
 fn with_network(survey: &Survey) -> (Option<Problem>, Remedy) {
-    // The file may have a newer key than its copies.
-    if survey.facts.unreadable.contains_key(NETWORK_KEYS) {
-        return (Some(Problem::NoKeys), Remedy::FixFiles);
-    }
     let plan = plan(&survey.facts, &Options::default());
     if plan.changed.contains(NETWORK_KEYS) && !merge::has_key(&survey.facts.files) {
         return (Some(Problem::NoKeys), restore_from(survey, survey.configured.as_ref()));
+    }
+    if survey.facts.unreadable.contains_key(NETWORK_KEYS) {
+        return (Some(Problem::NoKeys), Remedy::FixFiles);
     }
     let symptom = survey.symptom();
     if let Some(effect) = &plan.restored.effect {

@@ -163,8 +163,14 @@ impl Guide<'_> {
 
     /// Turns `advice` into steps. `source` is the place from which this command has restored.
     pub(super) fn notice(&self, advice: &Advice, source: Option<&str>) -> Notice {
+        let unreadable = &advice.survey.facts.unreadable;
         let describe = |problem| match (problem, &advice.remedy, &advice.survey.facts.effect) {
             (_, Remedy::FixFiles, _) => "a file of the game cannot be read.".into(),
+            (Problem::NoKeys, ..) if unreadable.contains_key(layout::NETWORK_KEYS) => {
+                "the game's network keys cannot be read. They may be newer than the backups, so \
+                 check their permissions before you restore them."
+                    .into()
+            }
             (Problem::NoNetwork | Problem::NotRestored, ..) => {
                 format!("the data directory {} {problem}.", self.home()).into()
             }
@@ -341,9 +347,15 @@ impl Guide<'_> {
     /// Returns the doubts that a restore has left about the network's keys.
     pub(super) fn key_warnings(&self) -> impl Iterator<Item = Message> {
         let unreadable = self.data_dir.has_unreadable_keys().then(|| {
+            let advice = match self.data_dir.awaits_restored_keys() {
+                true => "It was interrupted: repeat it, and do not delete that file",
+                false => {
+                    "If they are newer than the backups, move them back; otherwise delete that file"
+                }
+            };
             format!(
-                "a restore could not read the network's keys, and moved them to `{}` in {}. If \
-                 they are newer than the backups, move them back; otherwise delete that file.",
+                "a restore could not read the network's keys, and moved them to `{}` in {}. \
+                 {advice}.",
                 layout::UNREADABLE_KEYS,
                 self.home()
             )
@@ -427,7 +439,7 @@ impl Guide<'_> {
         }
         let source = source.filter(|place| !markers::is_local(self.data_dir, place));
         let last = remembered(self.data_dir);
-        let present = last.clone().filter(|place| !markers::is_absent(place));
+        let present = last.clone().filter(|place| markers::is_present(place));
         present.or(source.map(markers::full_place)).or(last)
     }
 

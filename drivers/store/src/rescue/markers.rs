@@ -88,3 +88,9 @@ pub(super) fn is_absent(place: &str) -> bool {
         Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
     }
 }
+
+/// Returns whether `place` is a bucket, or a readable directory with entries. An unreadable
+/// directory is neither present nor absent.
+pub(super) fn is_present(place: &str) -> bool {
+    is_bucket(place) || Path::new(place).read_dir().is_ok_and(|mut names| names.next().is_some())
+}

@@ -317,7 +317,7 @@ fn unreadable_target_is_not_an_absent_disk() {
     assert!(is_absent(), "an unused mount point");
     fs::remove_dir(&place).unwrap();
     std::os::unix::fs::symlink(&place, &place).unwrap();
-    assert!(!is_absent());
+    assert!(!is_absent() && !markers::is_present(place.to_str().unwrap()));
 }
 
 #[cfg(unix)]
@@ -373,7 +373,10 @@ fn unreadable_network_keys_never_make_a_game_public() {
     let Machine { data_dir, keypair, .. } = &game.machine;
     let (guide, path) = (guide(data_dir, game.now), data_dir.directory().join("network-keys"));
     make_unreadable(&path);
-    assert_eq!(game.advice().remedy, Remedy::FixFiles);
+    let refusal = guide.check_start(keypair, Start { hosts: true, accepts_loss: false });
+    let Err(Refusal::Unsafe(text)) = refusal else { panic!("{refusal:?}") };
+    assert!(text.to_string().contains("keys cannot be read"), "{text}");
+    assert_eq!(game.advice().remedy, Remedy::Restore(None));
 
     // The restore is killed once it has moved the file.
     let before = files::quota::CHANGES.replace(Some(1));
@@ -381,6 +384,12 @@ fn unreadable_network_keys_never_make_a_game_public() {
     files::quota::CHANGES.set(before);
     files::quota::FREE.set(usize::MAX);
     assert!(data_dir.keys().unwrap_err().to_string().contains("repeat that restore"));
+    assert!(guide.reminders()[0].to_string().contains("do not delete"));
+    let elsewhere = scratch();
+    let target = Directory::new(elsewhere.path());
+    let mut catalog = Catalog::open(&target, game.machine.origin(), game.now).unwrap();
+    game.machine.subject().create(&mut catalog, None).unwrap();
+    assert_eq!(files_in(elsewhere.path()).len(), 1, "a `.files` would pass for a public game's");
     let newest = game.path(&backups[1]).with_extension("files");
     make_unreadable(&newest);
     assert_eq!(game.problem(), Some(Problem::NoKeys), "the earlier copy has the key");

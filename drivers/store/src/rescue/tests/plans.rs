@@ -290,7 +290,12 @@ fn advice_follows_the_plan() {
         // The higher backup is unusable, so a restore would change nothing.
         (Survey { claimed_height: Height(12), ..of(intact()) }, None, start(true, false)),
         (of(current("")), Some(NoKeys), Remedy::Restore(None)),
-        (of(unreadable("network-keys", intact())), Some(NoKeys), Remedy::FixFiles),
+        (of(unreadable("network-keys", intact())), Some(NoKeys), Remedy::Restore(None)),
+        (
+            of(unreadable("network-keys", Facts { copies: Vec::new(), ..intact() })),
+            Some(NoKeys),
+            Remedy::FixFiles,
+        ),
         (broken(Damaged), Some(Damaged), Remedy::FindBackup),
         (broken(Missing), Some(Missing), Remedy::FindBackup),
         (Survey { is_founder: false, ..broken(Missing) }, None, start(true, false)),

@@ -29,7 +29,8 @@ pub(super) fn report(
     if !names.is_empty() {
         aside(&format!(
             "warning: other files are damaged or unreadable: {}. Check the disk and their \
-             permissions, and verify again. Move those that stay damaged out of the target; a running node then replaces those that it needs",
+             permissions, and verify again. Move those that stay damaged out of the target; a \
+             running node then replaces those that it needs",
             plain(&names.join(", "))
         ));
     } else if let Some(height) = catalog.lost_copy(chain) {
