@@ -2,7 +2,7 @@
 //!
 //! The core, the journal and both backup schedules are the real ones, on a real disk, but this file
 //! drives them with a simulated clock. The restores and starts run the real program. `YEAR_DAYS`
-//! shortens the year.
+//! shortens the year. With `YEAR_DIRECTORY`, the files stay there, and a later run continues them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::backup::{Directory, KEPT_DAYS, Schedule, Subject};
+use bitcraps_host::backup::{Directory, KEPT_DAYS, Schedule, Subject, list};
 use bitcraps_host::journal::{self, Journal, Recovery};
 use bitcraps_host::{Identity, files};
 use bitcraps_protocol::block::Height;
@@ -72,13 +72,18 @@ fn backups_of_a_year_stay_small_and_restore() {
     let days: u64 = std::env::var("YEAR_DAYS").map_or(365, |days| days.parse().unwrap());
     assert!(days >= 2, "set YEAR_DAYS to 2 or more, for a night and an idle day");
     // The usual temporary directory may be in memory.
-    let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let temporary = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let directory =
+        std::env::var_os("YEAR_DIRECTORY").map_or(temporary.path().into(), PathBuf::from);
     // The year ends before the real program's clock begins.
-    let mut host = Host::found(directory.path(), unix_seconds() - (days + 1) * DAY);
-    let mut known = BTreeSet::new();
+    let mut host = Host::resume(&directory)
+        .unwrap_or_else(|| Host::found(&directory, unix_seconds() - (days + 1) * DAY));
+    let first_day = host.seconds() / DAY + 1;
+    assert!(first_day < days, "the host has already lived for {days} days");
+    let mut known: BTreeSet<_> = host.backups().map(|(path, _)| path).collect();
     let (mut written, mut idle_written, mut idle_days) = (0, 0, 0);
     let began = Instant::now();
-    for day in 1..=days {
+    for day in first_day..=days {
         let has_night = day % 7 == 1;
         if has_night {
             host.run_until((day - 1) * DAY + 60 * 60);
@@ -87,8 +92,7 @@ fn backups_of_a_year_stay_small_and_restore() {
         }
         host.run_until(day * DAY);
         // No backup is pruned on the day on which it was written.
-        let files = [sizes(&host.folder), sizes(&host.data_dir.game_backups())].concat();
-        let new = files.into_iter().filter(|(path, _)| known.insert(path.clone()));
+        let new = host.backups().filter(|(path, _)| known.insert(path.clone()));
         let bytes: u64 = new.map(|(_, bytes)| bytes).sum();
         written += bytes;
         if !has_night {
@@ -100,14 +104,15 @@ fn backups_of_a_year_stay_small_and_restore() {
         }
         if day == MONTH_DAYS || day == days {
             host = host.restart();
-            host.restore_and_start(&directory.path().join("restored"));
+            host.restore_and_start(&directory.join("restored"));
         }
     }
     let idle_day = idle_written / idle_days;
     println!(
-        "backups written per day to both targets: {} when idle, {} with the nights",
+        "backups written per day to both targets, from day {first_day}: {} when idle, {} with \
+         the nights",
         megabytes(idle_day),
-        megabytes(written / days)
+        megabytes(written / (days + 1 - first_day))
     );
     assert!(idle_day <= MAX_IDLE_DAY_BYTES);
     for folder in [host.folder.clone(), host.data_dir.game_backups()] {
@@ -130,6 +135,21 @@ impl Host {
         let genesis = Genesis::new(name, vec![card], chips, time, 0).unwrap();
         data_dir.adopt(&genesis).unwrap();
         Self::start(data_dir, parent.join("backups"), genesis, identity, Time::ZERO)
+    }
+
+    /// Starts the host of an interrupted run, if there is one, and lets it finish its day.
+    fn resume(parent: &Path) -> Option<Self> {
+        let data_dir = DataDir::new(&parent.join("host"));
+        let genesis = data_dir.genesis().ok()?;
+        let (identity, _) = Identity::load_or_create(data_dir.directory(), 0, None).unwrap();
+        let local = list(&Directory::new(&data_dir.game_backups())).unwrap().backups;
+        // No block is more than one interval of the game's backups newer than the last one.
+        let seconds = local.last()?.created + 5 * 60 - genesis.time.as_millis() / 1000;
+        let now = Time::ZERO + Duration::from_secs(seconds);
+        let mut host = Self::start(data_dir, parent.join("backups"), genesis, identity, now);
+        host.close_tables();
+        host.run_until(seconds.next_multiple_of(DAY));
+        Some(host)
     }
 
     fn start(
@@ -197,12 +217,18 @@ impl Host {
             self.roll(table);
             self.run_until(next);
         }
-        self.operate(Operation::CloseTable { table });
-        self.run_while(|host| host.node.state().table(table).is_some());
+        self.close_tables();
         let path = self.data_dir.directory().join("nights.earlier");
         let mut results = files::private().create(true).append(true).open(path).unwrap();
         writeln!(results, "{:0RESULT_BYTES$}", self.seconds()).unwrap();
         self.expedite_backups();
+    }
+
+    fn close_tables(&mut self) {
+        for table in self.node.state().tables().map(|(table, _)| table).collect::<Vec<_>>() {
+            self.operate(Operation::CloseTable { table });
+            self.run_while(|host| host.node.state().table(table).is_some());
+        }
     }
 
     /// Everybody bets, and the shooter rolls.
@@ -350,6 +376,11 @@ impl Host {
             describe(&self.folder),
             describe(&self.data_dir.game_backups()),
         );
+    }
+
+    /// Returns the files of both targets, with their sizes.
+    fn backups(&self) -> impl Iterator<Item = (PathBuf, u64)> {
+        sizes(&self.folder).into_iter().chain(sizes(&self.data_dir.game_backups()))
     }
 
     fn journal_directory(&self) -> PathBuf {
