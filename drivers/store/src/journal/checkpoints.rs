@@ -50,33 +50,47 @@ pub(super) fn without_leftovers(outlines: &[Outline]) -> &[Outline] {
 /// Returns the index of the segment to start from: that of the newest checkpoint with a complete
 /// snapshot, or else the first.
 pub(super) fn beginning(directory: &Path, outlines: &[Outline]) -> usize {
-    for (index, outline) in outlines.iter().enumerate().rev() {
-        if outline.checkpoint.is_none() {
-            continue;
-        }
-        let mut beginnings = Beginnings::default();
-        for it in &outlines[index..] {
-            // Damage is reported when the segment is read for the recovery.
-            let _ = read_labels(&segment_path(directory, it.first), &mut beginnings);
-        }
-        if let Some(newest) = beginnings.newest() {
-            return outlines.iter().position(|it| it.first == newest).unwrap_or(index);
-        }
-    }
-    0
+    (0..outlines.len()).rfind(|index| is_beginning(directory, &outlines[*index..])).unwrap_or(0)
 }
 
+/// Like [`outline`], but only from the [`beginning`] on, so its cost does not grow with the chain.
+pub(super) fn outline_newest(directory: &Path, firsts: &[Position]) -> Vec<Outline> {
+    let mut outlines = Vec::new();
+    for &first in firsts.iter().rev() {
+        outlines.insert(0, Outline { first, checkpoint: at(directory, first) });
+        if is_beginning(directory, &outlines) {
+            break;
+        }
+    }
+    outlines
+}
+
+/// Returns whether the first of `outlines` is a checkpoint, and they complete a snapshot.
+fn is_beginning(directory: &Path, outlines: &[Outline]) -> bool {
+    if outlines.first().is_none_or(|outline| outline.checkpoint.is_none()) {
+        return false;
+    }
+    let mut beginnings = Beginnings::default();
+    outlines.iter().any(|outline| {
+        // Damage is reported when the segment is read for the recovery.
+        let _ = read_labels(&segment_path(directory, outline.first), &mut beginnings);
+        beginnings.newest().is_some()
+    })
+}
+
+/// Reads a segment's labels until a snapshot is complete.
 fn read_labels(path: &Path, beginnings: &mut Beginnings) -> Result<(), JournalError> {
     let mut reader = Reader::open(path)?;
-    loop {
+    while beginnings.newest().is_none() {
         match reader.next()? {
             Found::Entry(Entry::Record { position, record }) => {
                 beginnings.note(position, record.label);
             }
             Found::Entry(Entry::Mark { .. }) => {}
-            Found::End | Found::Damage => return Ok(()),
+            Found::End | Found::Damage => break,
         }
     }
+    Ok(())
 }
 
 /// Indexes the blocks in the segments before `beginning`. Reads only the first block, and the

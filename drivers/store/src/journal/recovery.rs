@@ -58,17 +58,25 @@ impl Recovery {
     /// Opens the journal at `directory` at its newest usable checkpoint. If the key's journal is
     /// missing, [`finish`](Self::finish) creates one that records the loss.
     pub fn open(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
-        Self::open_at(directory, origin, checkpoints::beginning)
+        Self::open_at(directory, origin, checkpoints::outline, checkpoints::beginning)
     }
 
     /// Like [`open`](Self::open), but starts at the first record.
     pub fn open_whole(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
-        Self::open_at(directory, origin, |_, _| 0)
+        Self::open_at(directory, origin, checkpoints::outline, |_, _| 0)
+    }
+
+    /// Fails if the records that a start reads are damaged. It opens no older segment.
+    pub(super) fn verify_newest(directory: &Path, origin: Origin) -> Result<(), JournalError> {
+        // This recovery must never finish: it would remove the older segments as leftovers.
+        let recovery = Self::open_at(directory, origin, checkpoints::outline_newest, |_, _| 0)?;
+        recovery.verified().map(drop)
     }
 
     fn open_at(
         directory: &Path,
         origin: Origin,
+        outline: fn(&Path, &[Position]) -> Vec<checkpoints::Outline>,
         beginning: impl FnOnce(&Path, &[checkpoints::Outline]) -> usize,
     ) -> Result<Self, JournalError> {
         let reading = || JournalError::io(directory, "read");
@@ -80,7 +88,7 @@ impl Recovery {
         // validator that simply started again could contradict its earlier votes (S1).
         let fresh = firsts.is_empty() && was_prepared;
         let mut opened = Opened { fresh, journal_lost: firsts.is_empty() && !fresh };
-        let outlines = checkpoints::outline(directory, &firsts);
+        let outlines = outline(directory, &firsts);
         let outlines = checkpoints::without_leftovers(&outlines);
         let beginning = beginning(directory, outlines);
         if let Some(first) = outlines.get(beginning) {

@@ -469,6 +469,23 @@ fn recovery_starts_at_the_newest_complete_snapshot() {
 }
 
 #[test]
+fn check_before_a_backup_reads_only_what_a_start_does() {
+    for last in [5, 12, 13, 60, 62, 63] {
+        let (directory, _journal) = journal_with(&with_checkpoints(last));
+        let (directory, firsts) = (directory.path(), segments(directory.path()).unwrap());
+        let begins = Recovery::open(directory, ORIGIN).unwrap().begins();
+        assert_eq!(checkpoints::outline_newest(directory, &firsts)[0].first, begins, "{last}");
+        assert!(obstacle(directory, ORIGIN, None).unwrap().is_none());
+
+        let path = segment_path(directory, begins);
+        let mut bytes = fs::read(&path).unwrap();
+        bytes[format::HEADER_BYTES + format::ENTRY_BYTES] ^= 1;
+        fs::write(path, bytes).unwrap();
+        assert!(obstacle(directory, ORIGIN, None).unwrap().is_some(), "{last}");
+    }
+}
+
+#[test]
 fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
     let (directory, _) = journal_with(&with_checkpoints(13));
     let all = with_checkpoints(13).concat();

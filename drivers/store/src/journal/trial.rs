@@ -39,10 +39,10 @@ pub(crate) fn obstacle(
     origin: Origin,
     genesis: Option<&Genesis>,
 ) -> Result<Option<JournalError>, JournalError> {
-    let started = Recovery::open(directory, origin).and_then(|recovery| match genesis {
-        Some(genesis) => replay(genesis, recovery),
-        None => recovery.verified().map(drop),
-    });
+    let started = match genesis {
+        Some(genesis) => Recovery::open(directory, origin).and_then(|all| replay(genesis, all)),
+        None => Recovery::verify_newest(directory, origin),
+    };
     match started {
         Err(error) if !error.is_damage() => Err(error),
         started => Ok(started.err()),
