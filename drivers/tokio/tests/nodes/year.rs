@@ -380,7 +380,9 @@ impl Host {
 
     /// Returns the files of both targets, with their sizes.
     fn backups(&self) -> impl Iterator<Item = (PathBuf, u64)> {
-        sizes(&self.folder).into_iter().chain(sizes(&self.data_dir.game_backups()))
+        // A folder does not exist before its first backup.
+        let folders = [self.folder.clone(), self.data_dir.game_backups()];
+        folders.into_iter().filter(|folder| folder.exists()).flat_map(|folder| sizes(&folder))
     }
 
     fn journal_directory(&self) -> PathBuf {
