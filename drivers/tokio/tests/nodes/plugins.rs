@@ -190,6 +190,7 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn plugin_is_limited_by_its_rights_and_budget() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_patient_table(10_000).await;
