@@ -5,6 +5,7 @@ use std::path::Path;
 use bitcraps_host::api::CauseCode;
 use serde_json::json;
 
+use crate::cluster::until;
 use crate::http::{JSON, request, unix};
 
 /// That the node behind `socket`, the only validator of a network without tables, gives each bad
@@ -44,7 +45,14 @@ pub(crate) async fn bad_ones_get_typed_answers(socket: &Path) {
     ];
     for (request, status, code) in cases {
         let shown = String::from_utf8_lossy(&request).chars().take(200).collect::<String>();
-        let (answered, body) = unix(socket, &request).await;
+        // A node reports a transaction as missing only once it has indexed its blocks.
+        let (answered, body) = until("the index has caught up", async || {
+            let (answered, body) = unix(socket, &request).await;
+            let is_indexing = answered == 503
+                && body["error"]["cause"]["code"] == CauseCode::UNKNOWN_TRANSACTION.as_str();
+            (!is_indexing).then_some((answered, body))
+        })
+        .await;
         assert_eq!((answered, body["error"]["code"].as_str()), (status, Some(code)), "{shown}");
         let cause = body["error"]["cause"]["code"].as_str();
         assert!(CauseCode::ALL.iter().any(|known| Some(known.as_str()) == cause), "{body}");
