@@ -169,8 +169,9 @@ fn follow_disk(data_dir: &DataDir, place: &str) -> Option<Message> {
     let warning = match markers::remember_target(data_dir, Path::new(place)) {
         Err(error) => error.to_string(),
         Ok(()) => format!(
-            "the game was backed up to {}. If {} is only a copy, restore from the original too, \
-             which may have later nights",
+            "the game was backed up to {0}. If {1} is only a copy, restore from the original too, \
+             which may have later nights. {0} is empty or missing, so new backups go to {1}; \
+             --backup changes that",
             line(&last),
             line(place)
         ),

@@ -252,6 +252,18 @@ fn backups_continue_on_the_restored_disk_if_no_other_is_recorded() {
 }
 
 #[test]
+fn restore_announces_that_backups_leave_an_emptied_disk() {
+    let damage = Damage { file: 0, offset: 0, kind: DamageKind::Delete };
+    let events = vec![
+        Event::OmitFiles { keeps_old_disk: true },
+        Event::DamageBackup { is_local: false, damage },
+        Event::Delete(""),
+    ];
+    let weeks = vec![(events, Night::default())];
+    assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
+}
+
+#[test]
 fn restore_that_overtakes_an_interrupted_import_can_end_it() {
     let events = vec![Event::Switch, Event::Interrupt(Interruption::Kill(8)), Event::Import(0)];
     let night = Night { opening: Opening::KeyAndRestore, ..Night::default() };

@@ -115,6 +115,7 @@ impl Host {
     /// Gets the game to run, checks it, and plays. Returns `false` if it is lost for good.
     pub(super) fn night(&mut self, night: Night) -> bool {
         self.program.now += if night.is_late { 40 * DAY } else { 60 };
+        let first_line = self.program.transcript.len();
         self.program.transcript.push(format!("# {night:?}"));
         self.program.has_early_guest = night.has_early_guest;
         let mut best = self.best();
@@ -150,8 +151,12 @@ impl Host {
                 || night.is_hasty && output.steps().any(|step| matches!(&step.command, Command::Start(it) if it.backup == Some(place(disk))))
         };
         if !is_kept(&self.second) {
-            // The backups may continue on the restored disk only if no record of the other is left.
-            let is_replaced = best.is_blank() && is_kept(&self.old_disk);
+            // The backups may continue on the restored disk only if no record of the other is left,
+            // or if that one is empty, like a mount point, and the restore has said so.
+            let notice = format!("new backups go to {}", place(&self.old_disk));
+            let is_announced = fs::read_dir(&self.second).is_ok_and(|it| it.count() == 0)
+                && self.program.transcript[first_line..].iter().any(|line| line.contains(&notice));
+            let is_replaced = (best.is_blank() || is_announced) && is_kept(&self.old_disk);
             assert!(is_replaced, "the backups to the second disk end in silence");
             self.program.stop(None);
             self.run(Command::Start(self.start(Start { hosts: true, accepts_loss: false }, true)));
