@@ -34,6 +34,7 @@ emptyHeader(sound);
 /** A page that opens in the TV view watches with a temporary key. */
 const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
+const screenOn = later(() => import('./night/screen-on.js')).then(({ ScreenOn }) => new ScreenOn());
 
 const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
 useRulesOf(node);
@@ -43,6 +44,7 @@ dispatchEvent(new CustomEvent('game', { detail: game }));
 const rebuy = new Rebuy(game);
 const members = new Members(game);
 new Presence(game);
+void screenOn.then((screenOn) => screenOn.follow(game));
 /** Resolves when the parts at the end of this file are connected. */
 const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
 const openLobby = () => void connected.then(() => lobby.open());

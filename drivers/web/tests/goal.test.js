@@ -55,7 +55,7 @@ test('the lobby seats a member once, fits every screen, and hands the focus to t
   const at = (/** @type {boolean} */ paused, isWatching = false) =>
     hosted(scene('comeout', { round: 1, isWatching, hosting: { paused } }), terms, { [MAYA]: 0 });
   return screens.open(at(true, true), { size }, async (page) => {
-    await page.locator('#night-lobby').waitFor();
+    await page.locator('#lobby-terms').waitFor();
     await show(page, at(true, true));
     assert.deepEqual(await sent(page), ['sit']);
     await show(page, at(true));

@@ -8,7 +8,6 @@
 
 import { arrival } from '../join/address.js';
 import { rememberLink } from '../join/group-link.js';
-import { usualComeOuts } from '../night/rules.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
 import { ofTab } from '../ui/stored.js';
 
@@ -52,9 +51,14 @@ const RECONNECT_MS = 2000;
 /** The tool that opens the next night, in its lobby. @param {boolean} isEqual Whether everybody gets equal chips. */
 export const rematch = (isEqual) => ({ type: 'rematch', lobby: true, equal_chips: isEqual });
 
-/** The tool that chooses between a tournament with the fair terms and an ordinary night. @param {boolean} isOn */
-export const setTournament = (isOn) =>
-  isOn ? { type: 'set_fair_tournament', come_outs: usualComeOuts() } : { type: 'set_tournament', come_outs: null };
+/** The come-outs in each round that the page offers first. */
+export const SHORT_ROUND = 4;
+
+/** The tool that chooses a tournament. @param {number | null} comeOuts `null` for an ordinary night. */
+export const setTournament = (comeOuts = SHORT_ROUND, isFair = true) => ({
+  type: isFair && comeOuts ? 'set_fair_tournament' : 'set_tournament',
+  come_outs: comeOuts,
+});
 
 /** Fires `change`. */
 class HostLink extends EventTarget {

@@ -5,11 +5,12 @@
  * @module
  */
 
-import { say } from '../text/format.js';
+import { usualComeOuts } from '../night/rules.js';
+import { say, sentence } from '../text/format.js';
 import { menuText } from '../text/menu.js';
-import { h, tell } from '../ui/dom.js';
+import { h, redraw, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
-import { setTournament } from './host-link.js';
+import { SHORT_ROUND, setTournament } from './host-link.js';
 
 /** @typedef {(request: {type: string} & Record<string, unknown>, done: string) => Promise<void>} Use Runs a tool, and confirms it. */
 
@@ -24,6 +25,8 @@ export class TermsTools {
   #title = h('h3');
   #about = h('p', { class: 'quiet' });
   #bots = h('bdi', { id: 'bot-count' });
+  #length = h('select', { id: 'tournament-length' });
+  #lengthField = h('div', { class: 'field' }, h('label', { for: this.#length.id }, words.length), this.#length);
   #use;
   #form;
   #add;
@@ -51,14 +54,22 @@ export class TermsTools {
       use({ type: 'set_bots', count: this.#settings.bots + step }, done);
     this.#add = action(alerts, words.addBot, change(1, words.botAdded));
     this.#remove = action(alerts, words.removeBot, change(-1, words.botRemoved));
-    this.#switch = action(alerts, '', () => use(setTournament(!this.#settings.tournament), words.saved), {
-      id: 'tournament-switch',
+    const toggle = () => use(setTournament(this.#settings.tournament ? null : Number(this.#length.value)), words.saved);
+    this.#switch = action(alerts, '', toggle, { id: 'tournament-switch' });
+    this.#length.addEventListener('change', () => {
+      const { tournament, is_fair: isFair = false } = this.#settings;
+      if (!tournament) return;
+      use(setTournament(Number(this.#length.value), isFair), words.saved).catch((error) => {
+        this.#length.value = String(tournament);
+        alerts.error(sentence(error));
+      });
     });
     this.element = h(
       'section',
       { id: 'night-terms', class: 'stack' },
       this.#title,
       this.#about,
+      this.#lengthField,
       this.#switch,
       this.#form,
       h('div', { class: 'host-row' }, this.#bots, h('div', { class: 'row' }, this.#remove, this.#add)),
@@ -76,6 +87,8 @@ export class TermsTools {
     this.#settings = night;
     this.#form.hidden = Boolean(night.tournament);
     this.#switch.hidden = night.tournament === undefined || Boolean(game?.is_open && hasRolled);
+    this.#lengthField.hidden = this.#switch.hidden;
+    this.#drawLengths(night.tournament ?? SHORT_ROUND);
     this.#about.hidden = this.#switch.hidden && !night.tournament;
     // `host --tournament` has chosen the terms without limits.
     tell(this.#about, night.tournament && !night.is_fair ? words.tournament : `${words.tournament} ${words.fair}`);
@@ -84,6 +97,12 @@ export class TermsTools {
     tell(this.#bots, say(words.bots, { n: night.bots }));
     this.#add.disabled = night.bots >= night.max_bots;
     this.#remove.disabled = night.bots === 0;
+  }
+
+  /** @param {number} chosen */
+  #drawLengths(chosen) {
+    const lengths = [...new Set([SHORT_ROUND, usualComeOuts(), chosen])].sort((a, b) => a - b);
+    redraw(this.#length, chosen, () => lengths.map((n) => h('option', { selected: n === chosen }, n)));
   }
 
   /** Sends only what has changed, because a goal that has been reached would be refused. @param {Record<string, string>} values */

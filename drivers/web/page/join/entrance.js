@@ -59,6 +59,8 @@ const OF_PLAYER = /\.(key|proof|claims)$/;
 /** The user agents of Android's and iOS's web views, and of apps that name themselves. */
 const EMBEDDED =
   /; wv\)|\bFB(AN|AV|_IAB)|Instagram|MicroMessenger|Snapchat|musical_ly|LinkedInApp|\bLine\/|(iPhone|iPad)(?!.*Safari\/)/;
+/** The name that `bitcraps host` gives an account without one. */
+const UNNAMED_HOST = 'Game host';
 
 const words = joinText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
@@ -272,6 +274,7 @@ class Entrance {
   #choose = () => {};
   #isRestored = false;
   #hasOfferedInherited = false;
+  #isTournament = false;
 
   /** @param {PageNode} node @param {Welcome} screen */
   constructor(node, screen) {
@@ -394,7 +397,12 @@ class Entrance {
     // Joining does not wait for the terms, which the table shows too.
     if (owner && scene?.table.hosting)
       node.nightTerms(owner).then(
-        (terms) => this.screen.showTerms(termsForArrival(terms?.table === table ? terms : null)),
+        (answer) => {
+          const terms = answer?.table === table ? answer : null;
+          // A tournament teaches its rules as they apply.
+          this.#isTournament = Boolean(terms?.tournament);
+          this.screen.showTerms(this.#isTournament ? null : termsForArrival(terms));
+        },
         () => {},
       );
     const inviter = owner ? await describe(node, owner) : null;
@@ -404,7 +412,7 @@ class Entrance {
         ? words.over
         : hostLink.isHeld
           ? words.hosting
-          : inviter?.isNamed
+          : inviter?.isNamed && inviter.name !== UNNAMED_HOST
             ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
             : words.invited;
     this.screen.describe({
@@ -456,11 +464,11 @@ class Entrance {
     if (claim.state === 'member' || claim.state === 'received_before')
       return { table, lacksSpareKey, greeting: [words.welcomeBack, ...warnings].join(' ') };
     if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim, table);
-    return {
-      table,
-      lacksSpareKey,
-      greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' '),
-    };
+    // A tournament is about the score, and not the chips.
+    const welcome = this.#isTournament
+      ? []
+      : [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) })];
+    return { table, lacksSpareKey, greeting: [...welcome, ...warnings].join(' ') };
   }
 
   /**

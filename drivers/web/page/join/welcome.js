@@ -23,13 +23,12 @@ const words = joinText.join;
 export class Welcome {
   #lead = h('p', { class: 'welcome-lead' });
   #title = h('h1', {}, 'BitCraps');
-  #about = h(
-    'p',
-    { class: 'welcome-about' },
-    words.about,
-    ' ',
-    h('button', { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() }, words.rules),
+  #rules = h(
+    'button',
+    { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() },
+    words.rules,
   );
+  #about = h('p', { class: 'welcome-about' }, words.about, ' ', this.#rules);
   #terms = h('p', { id: 'join-terms', 'aria-live': 'polite' });
   #players = h('div', { class: 'welcome-players' });
   #status = h('p', { id: 'join-state', role: 'status' });
@@ -115,9 +114,10 @@ export class Welcome {
     );
   }
 
-  /** @param {string} terms */
+  /** @param {string | null} terms `null` also hides the rules. */
   showTerms(terms) {
-    tell(this.#terms, terms);
+    tell(this.#terms, terms ?? '');
+    this.#rules.hidden = terms === null;
   }
 
   async #explain() {

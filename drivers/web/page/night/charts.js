@@ -7,7 +7,7 @@
  */
 
 import { chips, say } from '../text/format.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { colourOf } from '../ui/avatar.js';
 import { short } from '../ui/pieces.js';
 

@@ -9,7 +9,7 @@
 import { hostLink, rematch } from '../host/host-link.js';
 import { wantsTv } from '../join/address.js';
 import { chips, say, signed } from '../text/format.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { counted } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { byId, h, mark, put, s, tell } from '../ui/dom.js';

@@ -7,7 +7,7 @@
 
 import { csvOf } from '../social/book.js';
 import { chips, say, signed } from '../text/format.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { noteOf, words as social } from '../text/social.js';
 import { colourOf, initialOf } from '../ui/avatar.js';
 import { save } from '../ui/device.js';

@@ -11,7 +11,7 @@ import { tidyAddress, wantsTv } from '../join/address.js';
 import { hasCode, retry, sleep } from '../node/server.js';
 import { findTables } from '../social/lobby.js';
 import { isNamed, setHost } from '../social/names.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { COLOURS } from '../ui/avatar.js';
 import { Audit } from './audit.js';
 import { Closing } from './closing.js';

@@ -1,18 +1,15 @@
 // @ts-check
 /**
- * The start of a night. Until the host says that everybody is in, a lobby with the terms, the players and the
- * invitation takes the table's place. The TV has its own, in `table/tv.js`.
+ * The start of a night. Until the host says that everybody is in, the lobby of `lobby.js` takes the table's
+ * place. The TV has its own.
  *
  * @module
  */
 
-import { hostLink, setTournament } from '../host/host-link.js';
-import { say, sentence } from '../text/format.js';
-import { joinText } from '../text/join.js';
+import { hostLink } from '../host/host-link.js';
+import { sentence } from '../text/format.js';
 import { words } from '../text/night.js';
-import { avatar, isBot } from '../ui/avatar.js';
-import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
-import { action } from '../ui/forms.js';
+import { byId, h, mark, put } from '../ui/dom.js';
 import { later } from '../ui/later.js';
 import { Guard } from '../ui/taps.js';
 import { describeTerms } from './terms.js';
@@ -34,36 +31,13 @@ export const startNight = (game) => hostLink.use({ type: 'start' }).catch((error
 export class NightLobby {
   #game;
   #members;
-  #terms = h('ul', { id: 'lobby-terms' });
-  #count = h('h3', { 'aria-live': 'polite' });
-  #players = h('ul', { id: 'lobby-players' });
-  #invitation = h('div', { id: 'lobby-invitation', hidden: true });
-  #offer = action(
-    { error: (message) => void (message && this.#game.tell(message, true)) },
-    text.toTournament,
-    () => hostLink.use(setTournament(true)).then(() => byId('go').focus()),
-    { id: 'lobby-tournament', hidden: true },
-  );
-  #element = h(
-    'section',
-    { id: 'night-lobby', 'aria-label': text.label, tabindex: 0, hidden: true },
-    h(
-      'div',
-      {},
-      h('h3', {}, text.terms),
-      this.#terms,
-      h('button', { type: 'button', class: 'bare', onclick: explain }, joinText.join.rules),
-      this.#offer,
-    ),
-    h('div', {}, this.#count, this.#players),
-    this.#invitation,
-  );
+  #element = h('section', { id: 'night-lobby', 'aria-label': text.label, tabindex: 0, hidden: true });
   /** A tap that was meant for the lobby must not bet. */
   #guard = new Guard((isOn) => mark(byId('felt'), { 'data-guarded': isOn }));
   /** The night for which the page has taken a seat. A player who then leaves stays out. @type {object | null} */
   #attended = null;
-  /** @type {Promise<typeof import('./invitation.js')> | undefined} */
-  #module;
+  /** @type {Promise<import('./lobby.js').LobbyView> | undefined} */
+  #view;
 
   /** @param {Game} game @param {import('../social/members.js').Members} members */
   constructor(game, members) {
@@ -74,27 +48,16 @@ export class NightLobby {
 
   /** @param {boolean} isTv */
   show(isTv) {
-    const { night, scene, node } = this.#game;
+    const { night } = this.#game;
     const isShown = night.isInLobby && !isTv;
     // A tournament's `Presence` takes the seat.
     if (!isTv && !night.tournament) this.#attend();
     if (isShown === this.#element.hidden) this.#toggle(isShown);
     if (!isShown) return;
-    this.#offer.hidden = hostLink.state?.night?.tournament !== null;
-    mark(this.#element, { 'data-host': hostLink.state !== null });
-    this.#module ??= later(() => import('./invitation.js'));
-    void this.#module.then(({ showInvitation }) => showInvitation(this.#invitation, node, this.#members.view));
-    const terms = describeTerms(night.terms);
-    redraw(this.#terms, terms, () => terms.map((term) => h('li', {}, term)));
-    const players = [...(scene?.players ?? []), ...this.#members.arrivals]
-      .map(({ key, name, colour }) => ({ name, colour, isOffline: night.isOffline(key) }))
-      .sort((a, b) => Number(isBot(a)) - Number(isBot(b)));
-    tell(this.#count, say(text.count, { n: players.filter(({ isOffline }) => !isOffline).length }));
-    redraw(this.#players, players, () =>
-      players.map((player) =>
-        h('li', {}, avatar(player), h('bdi', {}, player.name), player.isOffline && h('small', {}, ` ${text.offline}`)),
-      ),
+    this.#view ??= later(() => import('./lobby.js')).then(
+      ({ LobbyView }) => new LobbyView(this.#element, this.#game, this.#members),
     );
+    void this.#view.then((view) => view.draw());
   }
 
   /** @param {boolean} isShown */
@@ -103,7 +66,8 @@ export class NightLobby {
     const focused = document.activeElement;
     this.#element.hidden = !isShown;
     for (const id of ['top', 'play']) mark(byId(id), { 'data-lobby': isShown });
-    if (isShown) put(byId('call'), [lobbyStatusOf(game)?.sentence, ...describeTerms(game.night.terms)].join(' '));
+    const terms = game.night.tournament ? [] : describeTerms(game.night.terms);
+    if (isShown) put(byId('call'), [lobbyStatusOf(game)?.sentence, ...terms].join(' '));
     else if (game.seat?.hosting?.paused === false) {
       this.#guard.start();
       if (!game.night.tournament) game.confirm(text.started);
@@ -131,8 +95,4 @@ export class NightLobby {
     this.#attended = record;
     void game.sit();
   }
-}
-
-async function explain() {
-  (await later(() => import('../table/rules.js'))).openRules();
 }

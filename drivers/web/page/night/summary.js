@@ -6,7 +6,7 @@
  */
 
 import { chips, listNames, say, signed } from '../text/format.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { counted } from '../text/social.js';
 import { figuresOf } from './figures.js';
 import { ranking } from './ranking.js';

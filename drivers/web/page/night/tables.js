@@ -6,7 +6,7 @@
  */
 
 import { chips, say, signed } from '../text/format.js';
-import { words } from '../text/night.js';
+import { words } from '../text/closing.js';
 import { noteOf, words as social } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { h } from '../ui/dom.js';

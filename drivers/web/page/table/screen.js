@@ -82,8 +82,6 @@ export class Screen {
   /** A roll whose lights are out, because the player has bet since. */
   #dimmedRound = 0;
   #wasShooter = false;
-  /** @type {import('../ui/awake.js').Awake | undefined} */
-  #awake;
   /** @type {typeof import('../felt/flights.js') | undefined} */
   #flights;
   /** The state of the clocks at the last drawing. */
@@ -113,15 +111,6 @@ export class Screen {
     this.#followGame();
     this.#followPlayer();
     void later(() => import('../felt/flights.js')).then((flights) => (this.#flights = flights));
-    void later(() => import('../ui/awake.js')).then(({ Awake }) => {
-      this.#awake = new Awake();
-      this.#stayAwake();
-    });
-  }
-
-  /** Sitting down counts already, because Safari needs the tap that does it. */
-  #stayAwake() {
-    this.#awake?.set(this.isTv || Boolean(this.game.seat?.seated) || this.game.doing.has('sit'));
   }
 
   #followGame() {
@@ -295,7 +284,6 @@ export class Screen {
 
   /** Draws with the next frame, however much happens until then. */
   draw() {
-    this.#stayAwake();
     if (this.#frame) return;
     this.#frame = requestAnimationFrame(() => {
       this.#frame = 0;

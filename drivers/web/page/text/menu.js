@@ -87,8 +87,8 @@ export const menuText = {
     night: {
       title: 'Tonight',
       next: 'Next night',
-      tournament:
-        'A tournament has equal chips, three rounds with a rising stake, and a winner after about 20 minutes.',
+      tournament: 'A tournament has equal chips, three rounds with a rising stake, and a winner.',
+      length: 'Come-outs in each round',
       fair: 'Bets are limited, you approve latecomers, and a roll-off breaks a tie.',
       toTournament: 'Make it a tournament',
       toOrdinary: 'Make it an ordinary night',

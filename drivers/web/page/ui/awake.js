@@ -4,6 +4,10 @@
  * pixel plays instead. It shows a canvas's stream, because Chrome ignores a small video from a file, and
  * Firefox one without sound.
  *
+ * WebKit plays an unmuted video only once that element has been played during a gesture
+ * (`MediaElementSession::playbackStateChangePermitted`). So the first tap unlocks one element, even before it is needed,
+ * and that element is then only paused and resumed.
+ *
  * @module
  */
 
@@ -13,68 +17,111 @@ const FRAME_MS = 1000;
 
 export class Awake {
   #isWanted = false;
+  #isUnlocked = false;
+  #askForTap;
   /** @type {Promise<WakeLockSentinel | null> | null} */
   #lock = null;
-  /** @type {ReturnType<typeof startVideo> | null} */
+  /** @type {ReturnType<typeof createVideo> | null} */
   #video = null;
 
-  constructor() {
-    // Hiding the page ends the lock and the video, and Safari starts either only from a gesture.
-    for (const name of ['visibilitychange', 'click', 'keydown']) document.addEventListener(name, () => this.#update());
+  /** @param {(isNeeded: boolean) => void} [askForTap] Told when only a tap can keep the screen on, and when that ends. */
+  constructor(askForTap = () => {}) {
+    this.#askForTap = askForTap;
+    document.addEventListener('visibilitychange', () => this.#update(false));
+    // iOS sends no click for a tap beside the controls.
+    for (const name of ['click', 'touchend', 'keydown']) document.addEventListener(name, () => this.#onGesture(name));
   }
 
   /** @param {boolean} isWanted */
   set(isWanted) {
     if (isWanted === this.#isWanted) return;
     this.#isWanted = isWanted;
-    this.#update();
+    this.#update(false);
   }
 
-  #update() {
-    if (!this.#isWanted || document.hidden) {
-      void this.#lock?.then((lock) => lock?.release());
-      this.#video?.stop();
-      [this.#lock, this.#video] = [null, null];
-    } else if (navigator.wakeLock) this.#lock ??= this.#request();
-    else (this.#video ??= startVideo()).play();
+  get #isDue() {
+    return this.#isWanted && !document.hidden;
   }
 
-  #request() {
+  /** @param {string} name */
+  #onGesture(name) {
+    if (!this.#isUnlocked) this.#start(true);
+    // The end of a swipe and some keys do not count as gestures.
+    this.#isUnlocked ||= name === 'click';
+    this.#update(true);
+  }
+
+  /** @param {boolean} isGesture */
+  #update(isGesture) {
+    this.#askForTap(false);
+    if (this.#isDue) return this.#start(isGesture);
+    void this.#lock?.then((lock) => lock?.release());
+    this.#lock = null;
+    this.#video?.pause();
+  }
+
+  /** @param {boolean} isGesture If the browser refuses even then, another tap would not help. */
+  #start(isGesture) {
+    if (navigator.wakeLock) {
+      // Only Safari refuses a lock for lack of a gesture.
+      this.#lock ??= this.#request(!isGesture && navigator.vendor.startsWith('Apple'));
+      return;
+    }
+    this.#video ??= createVideo(() => this.#onStopped());
+    this.#video.play().catch(() => isGesture || this.#onStopped());
+  }
+
+  #onStopped() {
+    if (this.#isDue && !this.#lock && !this.#video?.isPlaying()) this.#askForTap(true);
+  }
+
+  /** @param {boolean} wouldTapHelp */
+  #request(wouldTapHelp) {
     const forget = () => {
       if (this.#lock === request) this.#lock = null;
-      return null;
     };
     /** @type {Promise<WakeLockSentinel | null>} */
-    const request = navigator.wakeLock.request('screen').then((lock) => {
-      lock.addEventListener('release', forget);
-      return lock;
-    }, forget);
+    const request = navigator.wakeLock.request('screen').then(
+      (lock) => {
+        lock.addEventListener('release', forget);
+        return lock;
+      },
+      () => {
+        forget();
+        if (wouldTapHelp) this.#onStopped();
+        return null;
+      },
+    );
     return request;
   }
 }
 
-function startVideo() {
+/** @param {() => void} onPause Also runs if the system pauses the video, as for a call. */
+function createVideo(onPause) {
   const canvas = h('canvas', { width: 2, height: 2 });
   const paint = () => canvas.getContext('2d')?.fillRect(0, 0, 2, 2);
   paint();
   const stream = canvas.captureStream();
-  const timer = setInterval(paint, FRAME_MS);
   const audio = ambientAudio();
   for (const track of audio?.createMediaStreamDestination().stream.getTracks() ?? []) stream.addTrack(track);
   const video = h('video', { id: 'awake', playsinline: true, disableremoteplayback: true, 'aria-hidden': 'true' });
   Object.assign(video, { muted: !audio, srcObject: stream });
+  video.addEventListener('pause', onPause);
   document.body.append(video);
+  /** @type {ReturnType<typeof setInterval> | undefined} */
+  let timer;
   return {
-    /** The next gesture retries after a refusal. */
+    isPlaying: () => !video.paused,
     play() {
+      timer ??= setInterval(paint, FRAME_MS);
       audio?.resume().catch(() => {});
-      if (video.paused) video.play().catch(() => {});
+      return video.play();
     },
-    stop() {
+    pause() {
       clearInterval(timer);
-      for (const track of stream.getTracks()) track.stop();
-      audio?.close().catch(() => {});
-      video.remove();
+      timer = undefined;
+      audio?.suspend().catch(() => {});
+      video.pause();
     },
   };
 }
