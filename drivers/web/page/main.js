@@ -22,7 +22,8 @@ import { Screen, emptyTable } from './table/screen.js';
 import { Sheet } from './ui/sheet.js';
 import { Sound } from './ui/sound.js';
 import { words } from './text/table.js';
-import { capital, text } from './text/format.js';
+import { capital, chips, say, text } from './text/format.js';
+import { joinText } from './text/join.js';
 
 // `boot.js` reloads the page until this point is reached.
 byId('loading').dataset.started = '';
@@ -100,7 +101,13 @@ node.addEventListener('change', () => {
 
 showView();
 if (table === null) void (wantsLobby() ? openLobby() : resume(null));
-void game.visit(table).then(() => greeting && game.tell(greeting));
+void Promise.all([game.visit(table), screen.shown]).then(() => {
+  const { tournament } = game.night;
+  // A tournament has a score in place of chips.
+  const received = tournament ? say(joinText.join.received, { n: chips(tournament.chips) }) : '';
+  const message = greeting.replace(received, '').trim();
+  if (message) game.tell(message);
+});
 
 // The first bet needs nothing below. A button that is tapped before its part has loaded is tapped again afterwards.
 /** @type {HTMLElement | null} */

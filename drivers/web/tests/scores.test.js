@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { NightRecord, newerOf } from '../page/night/record.js';
 import * as rules from '../page/night/rules.js';
 import { summaryOf } from '../page/night/summary.js';
+import { describeAbsence } from '../page/tournament/missed.js';
 import { needOf } from '../page/tournament/need.js';
 import './rules.js';
 import { tournament } from './scenes.js';
@@ -108,13 +109,28 @@ test('the advice for the last come-out is exact at its boundaries', () => {
       .trim();
   };
   assert.deepEqual([399, 400, 500, 949, 1049, 1050].map(told), [
-    'You stay ahead of Ben unless they gain 101 on you. If you both bet just the stake, no roll can change that.',
-    'You stay ahead of Ben unless they gain 100 on you. The same bets as Ben keep that gap.',
-    'You are level with Ben. Whoever wins more finishes ahead. If Ben wins just the stake, a win of 51 does it. 51',
-    'To overtake Ben, you need to win 450 more than they do. If Ben wins just the stake, a win of 500 does it. 500',
-    'To overtake Ben, you need to win 550 more than they do. If Ben loses the stake, a win of 500 on the other side does it. 500',
-    'To overtake Ben, you need to win 551 more than they do. If Ben bets just the stake, no line bet of yours is enough.',
+    'You lead Ben by 101. Your stake is enough, unless Ben raises.',
+    'You lead Ben by 100. Bet as Ben does to stay ahead.',
+    'You are level with Ben. Win 51 to finish ahead, unless Ben raises. 51',
+    'You are 449 behind Ben. Win 500 to finish ahead, unless Ben raises. 500',
+    'You are 549 behind Ben. Win 500 while Ben loses to finish ahead. 500',
+    'You are 550 behind Ben. No line bet can close that gap.',
   ]);
+});
+
+test('the parts of an absence add up to the change of the score', () => {
+  const before = { round: 10, score: 550, missed: 10, skipped: 1 };
+  /** @type {[number, number, number, number, string][]} */
+  const cases = [
+    [11, 575, 10, 1, ''],
+    [14, 550, 10, 1, ''],
+    [11, 525, 35, 2, 'You missed 1 stake: −25.'],
+    [11, 545, 15, 1, 'You missed part of the stake: −5.'],
+    [14, 525, 10, 1, 'You missed some rolls. Your bets lost 25. Your score went from 550 to 525.'],
+    [32, 450, 135, 6, 'You missed 5 stakes: −125. Your bets won 25. Your score went from 550 to 450.'],
+  ];
+  for (const [round, score, missed, skipped, expected] of cases)
+    assert.equal(describeAbsence(before, { round, score, missed, skipped }), expected);
 });
 
 test('a stored night is ranked by score, and one of 0.6.0 by net result', () => {

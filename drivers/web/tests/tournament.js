@@ -21,15 +21,20 @@ export async function enterLobby(browser, link, name) {
   return page;
 }
 
-/** @param {Page} page @param {string} way */
-export const stake = (page, way) => press(page, `#way-${way}[aria-disabled="false"]`);
+/** Bets the stake. Where Bold is not offered, it takes the cautious way. @param {Page} page @param {string} way */
+export async function stake(page, way) {
+  await page.locator('#ways [aria-disabled="false"]:visible').first().waitFor();
+  const offers = [`#way-${way}`, way === 'contrary' ? '#chase-contrary' : '#way-cautious', '#chase-cautious'];
+  for (const offer of offers) if (await page.locator(offer).isVisible()) return press(page, offer);
+  assert.fail(`the page does not offer the ${way} way`);
+}
 
-/** Presses Ready and Roll, to save time, until a number of come-outs is decided. @param {Page[]} pages @param {number} played */
+/** Presses Roll until a number of come-outs is decided. @param {Page[]} pages @param {number} played */
 export async function playUntil(pages, played) {
   const hurry = (/** @type {number} */ played) => {
     if (document.querySelector(`#goal[data-played="${played}"], #closing`)) return null;
     const go = /** @type {HTMLElement} */ (document.getElementById('go'));
-    if (go.textContent.includes('Automatic') && go.ariaDisabled === 'false') go.click();
+    if (go.dataset.action === 'roll' && go.ariaDisabled === 'false') go.click();
     return document.getElementById('play')?.dataset.round;
   };
   for (let [seen, since] = ['', Date.now()]; ; await sleep(150)) {
@@ -38,4 +43,19 @@ export async function playUntil(pages, played) {
     if (rounds.join() !== seen) [seen, since] = [rounds.join(), Date.now()];
     assert.ok(Date.now() - since < PATIENCE, `the table is stuck in round ${seen}`);
   }
+}
+
+/** Returns the words and figures that the screen shows. It runs in the page. */
+export function visibleWords() {
+  const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  /** @param {Element | null} element @returns {boolean} */
+  const isClipped = (element) =>
+    element !== null && (getComputedStyle(element).clipPath === 'inset(50%)' || isClipped(element.parentElement));
+  const words = [];
+  while (walker.nextNode()) {
+    const { parentElement: parent, textContent: text } = walker.currentNode;
+    const isShown = parent?.getClientRects().length && getComputedStyle(parent).visibility === 'visible';
+    if (isShown && !isClipped(parent)) words.push(...(text?.match(/\S*[\p{L}\d]\S*/gu) ?? []));
+  }
+  return words;
 }

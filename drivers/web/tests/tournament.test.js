@@ -37,7 +37,7 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   await stake(cleo, 'bold');
   await go(cleo, 'roll');
   await cleo.locator('#play[data-round="2"]').waitFor();
-  await cleo.locator('.seat[data-state="offline"]', { hasText: 'Ben' }).waitFor();
+  await cleo.locator('.seat[data-state="offline"]', { hasText: 'Ben' }).waitFor({ state: 'attached' });
   await shoot(cleo, 'tournament-offline');
   await playUntil([cleo], 1);
 
@@ -45,6 +45,7 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   const maya = await closed.context().newPage();
   maya.setDefaultTimeout(PATIENCE);
   await maya.goto(night.link);
+  await ben.locator('#news', { hasText: 'You missed 1 stake: −10.' }).waitFor();
   const ways = { cautious: maya, contrary: ben, bold: cleo };
   const pages = Object.values(ways);
   for (const played of [2, 3]) {

@@ -1,15 +1,15 @@
 // @ts-check
-/** A tournament's screens and automatic steps, on saved responses. `tournament.test.js` plays one with a real host. */
+/** A tournament's bets and automatic steps, on saved responses. `tournament.test.js` plays one with a real host. */
 
 import assert from 'node:assert/strict';
 import { after as afterAll, before, test } from 'node:test';
 import { choose, press } from './people.js';
-import { after, keyOf, scene, tournament, withNight } from './scenes.js';
-import { SIZES, Screens, audit, drawn, measure, sent, shoot, show, touch } from './screens.js';
+import { after, scene, withNight } from './scenes.js';
+import { SIZES, Screens, centre, drawn, sent, shoot, show, touch } from './screens.js';
+import { BERT, MAYA, at, reach } from './tournament-scenes.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-const [MAYA, BERT, CHLOE] = [keyOf(0), keyOf(2), keyOf(3)];
 const size = SIZES.small;
 const prepare = (/** @type {Page} */ page) => page.clock.install();
 
@@ -17,30 +17,6 @@ const prepare = (/** @type {Page} */ page) => page.clock.install();
 let screens;
 before(async () => void (screens = await Screens.start()));
 afterAll(() => screens?.close());
-
-/**
- * A tournament's table after some come-outs, each of two rolls.
- *
- * @param {number} played
- * @param {Parameters<typeof scene>[1] & {isPoint?: boolean, bets?: Record<string, number>, score?: number}} [options]
- */
-function at(played, { isPoint = false, bets = {}, score = 470, ...options } = {}) {
-  const round = 2 * played + (isPoint ? 2 : 1);
-  const players = [{ name: 'Maya', bets }, { name: 'Anna' }, { name: 'Bert', bets: { pass: 10 } }, { name: 'Chloe' }];
-  const scores = round > 1 ? { [CHLOE]: 600, [MAYA]: score, [BERT]: 440 } : {};
-  const table = scene(isPoint ? 'point' : 'comeout', { round, players, ...options });
-  return withNight(
-    table,
-    { tournament: tournament(played, scores, round) },
-    { [CHLOE]: round > 1 ? 100 : 0, [MAYA]: 0, [BERT]: 0 },
-  );
-}
-
-/** Shows a state, and waits for its scores. @param {Page} page @param {Parameters<typeof at>} state */
-async function reach(page, ...state) {
-  await show(page, at(...state));
-  await page.locator(`#goal[data-played="${state[0]}"]`).waitFor();
-}
 
 /** The operations that the page sends by itself within some seconds. @param {Page} page @param {number} seconds */
 async function sentWithin(page, seconds) {
@@ -52,36 +28,13 @@ async function sentWithin(page, seconds) {
 /** @param {Page} page */
 const controlsOf = (page) => page.locator(':is(#top, #play) :is(button, input):not([inert], .seat *):visible').count();
 
-test('the stake and its cards fit every screen', () =>
-  screens.open(at(0), { size, isNew: true }, async (page) => {
-    await page.locator('#stake-card').waitFor();
-    assert.equal(await controlsOf(page), 7);
-    const titles = { 0: 'Pick a way to play', 3: '', 8: 'Round 2: the stake is now 25', 23: 'The last come-out' };
-    for (const [played, title] of Object.entries(titles)) {
-      await reach(page, Number(played));
-      await page.locator('#way-bold[aria-disabled="false"]').waitFor();
-      assert.equal((await page.locator('#stake-title:visible').allTextContents()).join(), title);
-      for (const viewport of Object.values(SIZES).reverse()) {
-        await page.setViewportSize(viewport);
-        await drawn(page);
-        await shoot(page, `stake-${played}`);
-        const { faults } = await measure(page);
-        assert.deepEqual({ played, viewport, faults }, { played, viewport, faults: title ? ['no puck'] : [] });
-      }
-      await audit(page);
-    }
-    assert.match((await page.locator('#stake-call').textContent()) ?? '', /Chloe, you need to win 131 more/);
-    await press(page, '#chase-cautious');
-    assert.ok((await sent(page)).includes('bet pass 181'));
-  }));
-
-test('one key bets the stake, the bold odds follow once, and bets stay within the score', () =>
+test('one key bets the stake, the bold odds go before Ready, and bets stay within the score', () =>
   screens.open(at(9), { size }, async (page) => {
-    const bets = async () => (await sent(page)).filter((operation) => operation.startsWith('bet'));
+    await page.locator('#way-bold[aria-disabled="false"]').waitFor();
     await page.evaluate('node.isSlow = true');
-    await page.locator('#way-bold[aria-disabled="false"]').press('Enter');
+    await page.locator('#way-bold').press('Enter');
     await page.locator('#go:focus').waitFor();
-    assert.deepEqual(await bets(), ['bet pass 25']);
+    assert.deepEqual(await sent(page), ['bet pass 25']);
     const point = at(9, { isPoint: true, bets: { pass: 25 }, score: 80 });
     point.seat.choices.unshift({
       bet: 'odds:pass',
@@ -94,9 +47,13 @@ test('one key bets the stake, the bold odds follow once, and bets stay within th
     await show(page, point);
     await page.locator('#purse', { hasText: '80 score' }).waitFor();
     await show(page, point);
-    assert.deepEqual(await bets(), ['bet odds:pass 50']);
+    assert.deepEqual(await sent(page), ['bet odds:pass 50']);
+    await page.locator('#open-felt').press('Enter');
+    await page.locator('#felt :focus').waitFor();
     await touch(page, '[data-bet="place:6"]');
-    assert.deepEqual(await bets(), []);
+    assert.deepEqual(await sent(page), []);
+    await page.keyboard.press('Escape');
+    await page.locator('#controller #go:focus').waitFor();
   }));
 
 test('the bold odds stay within the table’s limit', () =>
@@ -119,19 +76,23 @@ test('the bold odds stay within the table’s limit', () =>
 
 test('no stale stake is offered, and a broke player bets it without a question', () =>
   screens.open(at(7, { isPoint: true }), { size }, async (page) => {
-    const says = (/** @type {string} */ hasText) => page.locator('#waits', { hasText }).waitFor();
-    await says('Your next stake is due after a 9 or a 7.');
+    const says = (/** @type {string} */ hasText) => page.locator('#scene', { hasText }).waitFor();
+    await says('Your next stake follows a 9 or a 7');
     await show(page, { ...at(8), terms: at(7, { isPoint: true }).terms });
     await says('Counting the scores');
     assert.equal(await page.locator('#ways').isVisible(), false);
-    await reach(page, 9, { bets: { pass: 25, dont_pass: 5 } });
+    await reach(page, at(8));
+    await page.locator('#stake-title', { hasText: 'Round 2: the stake is 25' }).waitFor();
+    await reach(page, at(9, { bets: { pass: 25, dont_pass: 5 } }));
     await says('Your stake is 5 short.');
-    await reach(page, 9, { bets: { pass: 5 } });
+    await reach(page, at(9, { bets: { pass: 5 } }));
+    await press(page, '#open-felt');
+    await page.locator('#felt').waitFor();
     await touch(page, '[data-bet="pass"]');
     assert.ok((await sent(page)).includes('bet pass 20'));
-    await reach(page, 10, { score: -25, seat: { balance: 0 } });
+    await reach(page, at(10, { score: -25, seat: { balance: 0 } }));
     await says('the host is giving you the stake');
-    await reach(page, 10, { score: -25, seat: { balance: 25 } });
+    await reach(page, at(10, { score: -25, seat: { balance: 25 } }));
     await press(page, '#way-contrary[aria-disabled="false"]');
     assert.ok((await sent(page)).includes('bet dont_pass 25'));
   }));
@@ -142,15 +103,83 @@ test('Ready and Roll are automatic, but wait for the stake of a player who is th
     const steps = [
       [[1], 19, []],
       [[2], 4, ['ready']],
-      [[3, { isPoint: true, bets: { pass: 10 } }], 4, ['ready']],
+      [[3, { isPoint: true, bets: { pass: 10 } }], 0.01, ['ready']],
       [[4], 19, []],
-      [[5, { shooter: 0, bets: { pass: 10 } }], 12, ['roll']],
+      [[4, { bets: { pass: 10 } }], 0.01, ['ready']],
+      [[5, { shooter: 0, bets: { pass: 10 } }], 8, ['roll']],
       [[6, { shooter: 0 }], 12, ['pass_dice']],
     ];
     for (const [state, seconds, expected] of steps) {
-      await reach(page, ...state);
+      await reach(page, at(...state));
       assert.deepEqual([state, await sentWithin(page, seconds)], [state, expected]);
     }
+  }));
+
+test('a player at the felt gets time, and an unused felt closes', () => {
+  const point = (/** @type {number} */ rolls) => at(3, { isPoint: true, rolls, bets: { pass: 10 } });
+  return screens.open(point(0), { size, prepare }, async (page) => {
+    assert.deepEqual(await sentWithin(page, 0.01), ['ready']);
+    await press(page, '#open-felt');
+    await page.locator('#felt').waitFor();
+    // The page's clock stands still, so a slow machine cannot use up the time.
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 30_000));
+    const roll = async (/** @type {number} */ rolls) => {
+      await page.evaluate((answers) => /** @type {any} */ (window).node.set(answers), point(rolls));
+      await page.clock.runFor(100);
+    };
+    await roll(1);
+    await page.clock.runFor(7000);
+    assert.deepEqual([await sent(page), await page.locator('#felt').isVisible()], [[], true]);
+    await page.clock.runFor(1000);
+    assert.deepEqual(await sent(page), ['ready']);
+    await roll(2);
+    assert.deepEqual([await sent(page), await page.locator('#felt').isVisible()], [['ready'], false]);
+  });
+});
+
+test('the shooter throws with a tap or a swipe', () => {
+  const point = (/** @type {number} */ rolls) => at(3, { isPoint: true, rolls, bets: { pass: 10 }, shooter: 0 });
+  return screens.open(point(0), { size, prepare }, async (page) => {
+    await page.locator('#controller #go[data-action="roll"]').waitFor();
+    // Neither the automatic roll nor the end of a guard can then play a part.
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 30_000));
+    const [x, y] = await centre(page, '#go');
+    const swipe = async () => {
+      await page.mouse.move(x, y);
+      await page.mouse.down();
+      await page.mouse.move(x, y - 200, { steps: 4 });
+      await page.mouse.up();
+    };
+    for (const [index, gesture] of [() => page.touchscreen.tap(x, y), swipe].entries()) {
+      await page.evaluate((answers) => /** @type {any} */ (window).node.set(answers), point(index + 1));
+      await page.clock.runFor(100);
+      await sent(page);
+      await gesture();
+      assert.deepEqual(await sent(page), ['roll']);
+    }
+  });
+});
+
+test('a short pause is not shown, and does not cost a bet', () =>
+  screens.open(at(0), { size, prepare }, async (page) => {
+    await page.locator('#way-cautious[aria-disabled="false"]').waitFor();
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 30_000));
+    /** @param {boolean} paused @param {number} ms */
+    const pause = async (paused, ms) => {
+      const change = { answers: at(0, { hosting: { paused } }), refusal: paused ? 'paused' : '' };
+      await page.evaluate(({ answers, refusal }) => {
+        const { node } = /** @type {any} */ (window);
+        return Object.assign(node, { refusal, cause: { code: refusal } }).set(answers);
+      }, change);
+      await page.clock.runFor(ms);
+    };
+    await pause(true, 900);
+    await page.touchscreen.tap(...(await centre(page, '#way-cautious')));
+    await pause(false, 2000);
+    assert.deepEqual(await sent(page), ['bet pass 10', 'bet pass 10']);
+    assert.equal(await page.locator('#toast[data-bad]').count(), 0);
+    await pause(true, 2000);
+    assert.match(await page.locator('#go').innerText(), /Paused/);
   }));
 
 test('only a visible page takes its seat again, and not after the player has left', () =>
@@ -158,17 +187,17 @@ test('only a visible page takes its seat again, and not after the player has lef
     const hide = (/** @type {boolean} */ value) =>
       page.evaluate((value) => void Object.defineProperty(document, 'hidden', { value, configurable: true }), value);
     await page.locator('#ways').waitFor();
-    await reach(page, 1, { isWatching: true, hosting: { removed: [MAYA] } });
+    await reach(page, at(1, { isWatching: true, hosting: { removed: [MAYA] } }));
     assert.deepEqual(await page.locator('#waits, #toast').allTextContents(), ['Taking your seat…', '']);
     await hide(true);
-    await reach(page, 1, { isWatching: true });
+    await reach(page, at(1, { isWatching: true }));
     assert.deepEqual(await sentWithin(page, 10), []);
     await hide(false);
     assert.equal((await sentWithin(page, 2))[0], 'sit');
-    await reach(page, 1);
+    await reach(page, at(1));
     await sent(page);
     await choose(page, 'Leave the table');
-    await reach(page, 1, { isWatching: true });
+    await reach(page, at(1, { isWatching: true }));
     assert.deepEqual(await sentWithin(page, 10), ['stand']);
   }));
 
@@ -183,9 +212,20 @@ test('in an ordinary night, a newcomer sees no closed spots, who is offline, and
     await page.locator('#guide', { hasText: 'stay ready' }).waitFor();
     assert.match(await page.locator('#net').innerText(), /You lost 5\s+Field −5/);
     await shoot(page, 'result');
+    await page.setViewportSize(SIZES.phone);
     await show(
       page,
-      withNight(scene('point', { round: 3, players }), { offline: [BERT.slice(0, 12)] }, { [MAYA]: -5 }),
+      after(scene('comeout', { round: 3, players }), [5, 6], 'natural', {
+        Maya: { dont_pass: -25 },
+        Anna: { field: 5 },
+      }),
+    );
+    await page.locator('#words', { hasText: /^Eleven$/ }).waitFor();
+    assert.ok(await page.locator('#net small').evaluate((part) => part.scrollWidth <= part.clientWidth));
+    assert.equal(await page.locator('[data-bet="field"][data-result]').count(), 0);
+    await show(
+      page,
+      withNight(scene('point', { round: 4, players }), { offline: [BERT.slice(0, 12)] }, { [MAYA]: -5 }),
     );
     await page.locator('#waits', { hasText: 'Waiting for Bert (offline) to roll.' }).waitFor();
     await page.locator('.seat[data-state="offline"]', { hasText: 'Bert' }).waitFor();
@@ -199,6 +239,6 @@ test('no player can end a fair tournament’s rest', () => {
   return screens.open({ ...resting, terms }, { size }, async (page) => {
     await page.locator('#waits', { hasText: 'Over half of the players are offline.' }).waitFor();
     await page.locator('#go[aria-disabled="true"]', { hasText: 'Paused' }).waitFor();
-    assert.deepEqual((await measure(page)).faults, []);
+    assert.equal(await page.locator('#ways:visible, #open-felt:visible').count(), 0);
   });
 });

@@ -82,7 +82,7 @@ export class Felt {
             this.#add('dont_come', { kind: 'side dont-come', note: barred }),
           ]),
       this.#add('come', { kind: 'line come', note: () => '' }),
-      this.#add('field', { kind: 'line field-bet', print: fieldPrint(field, totals), note: () => '', totals }),
+      this.#add('field', { kind: 'line field-bet', print: fieldPrint(field, totals), note: () => '' }),
       ...numbersOf(rules).map((number) => this.#box(number)),
     );
     const cells = (/** @type {string[]} */ bets) => bets.map((bet) => this.#add(bet, { kind: 'cell' }));

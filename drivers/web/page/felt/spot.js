@@ -196,7 +196,7 @@ export class Spot {
     const net = own.reduce((sum, bet) => sum + bet.net, 0);
     const all = Object.values(roll?.results ?? {}).flatMap(({ bets }) => here(bets));
     const isHit = Boolean(roll && this.#options.totals?.includes(roll.dice[0] + roll.dice[1]));
-    const hasWon = net ? net > 0 : isHit || all.some(({ result }) => result === 'win');
+    const hasWon = net ? net > 0 : isHit || (isTv && all.some(({ result }) => result === 'win'));
     const hasLost = net < 0 || (isTv && all.some(({ result }) => result === 'lose'));
     mark(this.element, { 'data-result': hasWon ? 'won' : hasLost ? 'lost' : null });
     tell(this.#gain, net ? `${net > 0 ? '+' : '−'}${short(Math.abs(net))}` : '');

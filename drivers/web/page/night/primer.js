@@ -5,8 +5,8 @@
  * @module
  */
 
+import { words as controllerWords } from '../text/controller.js';
 import { chips, say } from '../text/format.js';
-import { words as tournamentWords } from '../text/tournament.js';
 import { h } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
 
@@ -52,7 +52,7 @@ export function openPrimer({ chips: start, stakes, come_outs: comeOuts, is_fair:
     paragraph(say(words.goal, { n: chips(start) })),
     section(words.stake, say(words.due, { stakes: stakes.map(chips).join(words.then), length })),
     crapless ? section(words.oneSide, words.crapless) : section(words.sides, words.pass, words.dontPass),
-    section(words.ways, ...ways.map((way) => `*${tournamentWords.ways[way][0]}:* ${words[way]}`)),
+    section(words.ways, ...ways.map((way) => `*${controllerWords.ways[way][0]}:* ${words[way]}`)),
     section(words.end, isFair ? `${words.last} ${words.fair}` : words.last),
   );
 }

@@ -117,8 +117,9 @@ export class Rolls {
       Boolean(this.#game.node.company.latest(table.id)?.seat.seated) ||
       book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
     const wasInPlay = absence.own.length || absence.unplaced.length || (isPlayer && absence.gone + absence.waiting > 0);
-    // In a tournament, a sheet would cover the stake.
-    if (!wasInPlay || this.#game.night.tournament) {
+    // A tournament's controller reports the score instead.
+    if (this.#game.night.tournament) return;
+    if (!wasInPlay) {
       this.#game.tell(absence.summary);
       return;
     }

@@ -1,8 +1,8 @@
 // @ts-check
 /**
  * Acts for the player so that nobody waits in vain: it passes dice that they cannot afford to roll, and
- * sends Ready if they have nothing to bet or have chosen to stay ready. In a tournament it always sends Ready, and rolls
- * for a shooter who does nothing. It never bets.
+ * sends Ready if they have nothing to bet or have chosen to stay ready. In a tournament it sends Ready as soon as the
+ * player has nothing to decide, and rolls for a shooter who does nothing. It never bets.
  *
  * The chain counts these operations as presence. So none is sent for a player who is away, and an
  * unattended page gives up its seat when the chain would have taken it.
@@ -20,8 +20,8 @@ import { entryOf, lineOf } from '../tournament/entry.js';
 const PROMPT_MS = 1500;
 /** The time to start betting. It is longer on a come-out, when most players have nothing up. */
 const [BETTING_MS, COME_OUT_MS] = [5000, 10_000];
-/** A tournament's times: until Ready, the same for a player who is betting, and until the shooter's roll. */
-const [READY_MS, QUIET_MS, SHOOTER_MS] = [4000, 8000, 12_000];
+/** A tournament's times: for a second thought, for a player at the felt, and for a shooter's roll and stake. */
+const [THOUGHT_MS, FELT_MS, ROLL_MS, STAKE_MS] = [4000, 8000, 8000, 12_000];
 /** The chain's default time until an absent player loses the seat. */
 const UNATTENDED_MS = 30 * 60_000;
 
@@ -36,6 +36,8 @@ export function lacksLineBet({ seat, isShooter }) {
 export class Autopilot {
   /** Whether the player stays ready across rolls. */
   isStaying = false;
+  /** Whether a tournament's player has asked for the felt. */
+  isFeltOpen = false;
   #game;
   #timer = 0;
   /** @type {Step | null} */
@@ -44,8 +46,6 @@ export class Autopilot {
   /** The key of the latest step of each type. @type {Partial<Record<Step['type'], string>>} */
   #taken = {};
   #touchedAt = Date.now();
-  /** The latest round in which the player has touched the felt or its tools. */
-  #bettingRound = 0;
   /** The first round since the latest touch or line bet in which the page has offered a stake. */
   #offeredRound = Infinity;
 
@@ -66,7 +66,6 @@ export class Autopilot {
           // A player who is betting gets the full time again.
           const isBetting = target instanceof Element && target.closest('#play, #details, #all-in');
           this.#offeredRound = Infinity;
-          if (isBetting && !target.closest('#ways, #go')) this.#bettingRound = game.seat?.round ?? 0;
           this.#plan();
           if (isBetting && this.#step && (game.seat?.on_table || !game.isBroke)) this.#schedule(this.#step);
         },
@@ -128,13 +127,14 @@ export class Autopilot {
     if (!entry || document.hidden || !(seat.point || game.night.isScored)) return null;
     const hasSkipped = entry.due > 0 && this.#offeredRound < seat.round;
     if (game.isShooter) {
-      if (!seat.cannot_roll) return { type: 'roll', key, waitMs: entry.left ? SHOOTER_MS : PROMPT_MS };
+      if (!seat.cannot_roll) return { type: 'roll', key, waitMs: entry.left ? ROLL_MS : PROMPT_MS };
       const isWanted = game.others.some(({ bets }) => lineOf(bets));
-      return isWanted ? { type: 'pass_dice', key, waitMs: hasSkipped ? READY_MS : SHOOTER_MS } : null;
+      return isWanted ? { type: 'pass_dice', key, waitMs: hasSkipped ? THOUGHT_MS : STAKE_MS } : null;
     }
     if (!players.some(({ isYou, awaited }) => isYou && awaited) || (entry.due && !hasSkipped)) return null;
-    const isDeciding = this.#bettingRound === seat.round || (entry.left === 1 && !seat.point && !hasSkipped);
-    return { type: 'ready', key, waitMs: isDeciding ? QUIET_MS : READY_MS };
+    // The last stake may need an answer to a rival's.
+    const isDeciding = hasSkipped || (entry.left === 1 && !seat.point);
+    return { type: 'ready', key, waitMs: this.isFeltOpen ? FELT_MS : isDeciding ? THOUGHT_MS : 0 };
   }
 
   /** @param {Step | null} step */
@@ -153,7 +153,7 @@ export class Autopilot {
     const { table, round } = game.seat;
     this.#taken[type] = key;
     const isUnattended = Date.now() - this.#touchedAt > UNATTENDED_MS;
-    const passed = game.night.tournament ? words.did.passed : words.did.passedBroke;
+    const passed = game.night.tournament ? '' : words.did.passedBroke;
     // The player did not ask for this, so a refusal is not shown. The main button remains.
     if (isUnattended) void game.act({ type: 'stand', table }, words.did.unseated, () => '');
     else void game.act({ type, table, round }, type === 'pass_dice' ? passed : '', () => '');

@@ -35,8 +35,10 @@ const ACTIONS = {
   rollEarly: 'roll',
   pass: 'pass',
   ready: 'ready',
-  readySoon: 'ready',
-  rollSoon: 'roll',
+  throw: 'roll',
+  throwSoon: 'roll',
+  done: 'done',
+  doneSoon: 'done',
   clear: 'clear',
   isReady: 'stay',
   staying: 'unstay',
@@ -49,6 +51,8 @@ export class Controls extends EventTarget {
   action = '';
   /** The action and the roll that it is for. */
   #meaning = '';
+  /** Whether the action needs no guard. During a tournament's point, a tap on the button can only have meant Roll. */
+  #isInstant = false;
   #guard = new Guard((isOn) => mark(this.#go, { 'aria-disabled': String(isOn || !this.action) }));
   #chips = CHIPS.map((value) => {
     const onchange = () => this.dispatchEvent(new CustomEvent('chip', { detail: value }));
@@ -96,7 +100,7 @@ export class Controls extends EventTarget {
 
   /** @param {Tool} tool */
   #use(tool) {
-    if (tool === 'go' && this.action) {
+    if (tool === 'go' && this.action && !this.#isInstant) {
       // Every press restarts the guard, so a series of presses acts at most once.
       const wasGuarded = this.#guard.isOn;
       this.#guard.start();
@@ -135,15 +139,16 @@ export class Controls extends EventTarget {
     const values = isTakingDown ? { n: chips(totalOf(removable)) } : (status.values ?? {});
     const [label = '', note = ''] = words.go[state];
     this.action = ACTIONS[state] ?? '';
-    tell(this.#label, label);
+    tell(this.#label, say(label, values));
     tell(this.#note, say(note, values));
-    const isOptional = this.action === 'ready' && (game.night.tournament !== null || !game.seat?.on_table);
+    const isOptional = this.action === 'ready' && !game.seat?.on_table;
     mark(this.#go, { 'data-action': this.action || null, 'data-optional': isOptional });
+    this.#isInstant = state.startsWith('throw') && Boolean(game.seat?.point);
     const meaning = `${this.action} ${game.seat?.round} ${Boolean(entryOf(game)?.due)}`;
     if (meaning === this.#meaning) return;
     this.#meaning = meaning;
     // "Take all down" appears only because the player has just asked for it, on another button.
-    if (this.action && !isTakingDown) this.#guard.start();
+    if (this.action && !isTakingDown && !this.#isInstant) this.#guard.start();
     else this.#guard.stop();
   }
 }

@@ -8,7 +8,7 @@
 
 import { listOf } from '../felt/bets.js';
 import { NightState } from '../night/state.js';
-import { causeOf, hasCode } from '../node/server.js';
+import { causeOf, hasCode, sleep } from '../node/server.js';
 import { messageOf, say, sentence } from '../text/format.js';
 import { words } from '../text/table.js';
 import { execute } from '../ui/forms.js';
@@ -29,6 +29,8 @@ const MAX_REPLAYED = 4;
 const READMISSION_MS = 6000;
 /** How long a closed table's last roll is shown. */
 const LAST_ROLL_MS = 5000;
+/** A tournament's host restarts the betting time with a shorter pause than this, which is not shown. */
+const BLINK_MS = 1500;
 
 /**
  * Words a refusal for players.
@@ -145,6 +147,8 @@ export class Game extends EventTarget {
   #sitting = null;
   /** Runs while the player's readmission is expected. */
   #readmission = 0;
+  /** When the page first read a pause that it has not shown. @type {number | null} */
+  #pausedAt = null;
 
   /** @param {PageNode} node */
   constructor(node) {
@@ -245,7 +249,7 @@ export class Game extends EventTarget {
       return;
     }
     const scene = since(await this.node.scene(id), this.night.firstRound);
-    if (id !== this.#id) return;
+    if (id !== this.#id || this.#isBlink(scene.seat)) return;
     const { seat, table, roll } = scene;
     if (this.seat) this.#tellChanges(this.seat, seat);
     else [this.#firstRound, this.#thrownRound, this.#settledRound] = [seat.round, seat.round - 1, 0];
@@ -259,6 +263,29 @@ export class Game extends EventTarget {
     if (!roll || roll.round <= this.#settledRound) return;
     this.#settledRound = roll.round;
     this.dispatchEvent(new CustomEvent(roll.round < this.#firstRound ? 'found' : 'roll', { detail: roll.own }));
+  }
+
+  /** Whether a view has a pause that may be over in a moment. It is then read again. @param {PlayerView} seat */
+  #isBlink({ hosting, point, round }) {
+    const isNew = hosting?.paused && !this.seat?.hosting?.paused && this.seat?.round === round;
+    if (!isNew || point || !this.night.tournament) {
+      this.#pausedAt = null;
+      return false;
+    }
+    const left = (this.#pausedAt ??= performance.now()) + BLINK_MS - performance.now();
+    if (left > 0) setTimeout(() => void this.refresh(), left);
+    return left > 0;
+  }
+
+  /** Sends an operation, and once more if such a pause was in its way. @param {Operation} operation @param {(message: string) => void} onDelay */
+  async #execute(operation, onDelay) {
+    try {
+      return await execute(this.node, operation, onDelay);
+    } catch (error) {
+      if (causeOf(error)?.code !== 'paused' || !this.night.tournament || this.seat?.hosting?.paused) throw error;
+      await sleep(BLINK_MS);
+      return execute(this.node, operation, onDelay);
+    }
   }
 
   /** Other errors pass: the node fires `change` when it can answer again. @param {unknown} error */
@@ -362,7 +389,7 @@ export class Game extends EventTarget {
     this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad } }));
   }
 
-  /** Confirms what the felt already shows. Such a message does not cover the guide. @param {string} words */
+  /** Confirms what the felt already shows. Such a message does not cover the guide or the controller. @param {string} words */
   confirm(words) {
     this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad: false, isMinor: true } }));
   }
@@ -385,7 +412,7 @@ export class Game extends EventTarget {
       done ||= words.did.wentThrough;
     };
     try {
-      const played = await execute(this.node, operation, onDelay);
+      const played = await this.#execute(operation, onDelay);
       await this.refresh();
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;

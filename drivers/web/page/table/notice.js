@@ -22,14 +22,15 @@ export class Notice {
     put(byId('explain'), icon('info'));
   }
 
-  /** Shows a message in the topmost sheet, or for a moment on the table. @param {{words: string, isBad?: boolean, isMinor?: boolean}} message */
-  say({ words, isBad = false, isMinor = false }) {
+  /** Shows a message in the topmost sheet, or for a moment on the table. @param {{words: string, isBad?: boolean, isMinor?: boolean, isSpoken?: boolean}} message `isSpoken` is for screen readers only. */
+  say({ words, isBad = false, isMinor = false, isSpoken = false }) {
     const sheet = Sheet.top;
     if (sheet) return isBad ? sheet.error(words) : sheet.note(words);
     this.clear();
     const toast = byId('toast');
     tell(toast, words);
-    mark(toast, { 'data-bad': isBad, class: this.#isGuiding && isMinor ? 'heard' : null });
+    const isCrowded = this.#isGuiding || toast.closest('#controller');
+    mark(toast, { 'data-bad': isBad, class: isSpoken || (isCrowded && isMinor) ? 'heard' : null });
     this.#timer = window.setTimeout(() => this.clear(), (isBad ? 2 : 1) * MESSAGE_MS + LETTER_MS * words.length);
   }
 

@@ -18,10 +18,10 @@ import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { words as tournamentWords } from '../text/tournament.js';
 import { entryOf } from '../tournament/entry.js';
-import { Ways } from '../tournament/ways.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { later } from '../ui/later.js';
 import { DOUBLE_TAP_MS, ignoreDoubleTaps } from '../ui/taps.js';
+import { Arrival } from './arrival.js';
 import { Autopilot } from './autopilot.js';
 import { Controls } from './controls.js';
 import { Dice } from './dice.js';
@@ -51,12 +51,13 @@ import { Wagers } from './wagers.js';
 /** The interval of the timer's display. It causes no requests. */
 const TICK_MS = 250;
 /** The states of the main button in which the table waits for this player as its shooter. */
-const TURN = ['roll', 'rollEarly', 'rollSoon', 'needsLine', 'needsBet'];
+const TURN = ['roll', 'rollEarly', 'throw', 'throwSoon', 'needsLine', 'needsBet'];
 
 /** Draws the parts of the table that need no data. @returns {TableParts} */
 export function emptyTable() {
   ignoreDoubleTaps();
   const notice = new Notice();
+  mark(byId('play'), { 'data-pending': true });
   notice.show(words.status.connecting, null, false);
   tell(byId('words'), words.stage.welcome);
   return { felt: new Felt(byId('felt')), dice: new Dice(byId('dice')), controls: new Controls(byId('dock')), notice };
@@ -84,6 +85,12 @@ export class Screen {
   #wasShooter = false;
   /** @type {typeof import('../felt/flights.js') | undefined} */
   #flights;
+  /** `null` while it loads. @type {import('../tournament/controller.js').Controller | null | undefined} */
+  #controller;
+  /** @type {(done: void) => void} */
+  #markShown = () => {};
+  /** Resolves when the table is first shown. */
+  shown = new Promise((resolve) => (this.#markShown = resolve));
   /** The state of the clocks at the last drawing. */
   #clocks = '';
   /** The latest tap that took a bet down. @type {{spot: Spot, at: number} | null} */
@@ -100,7 +107,7 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
-    this.ways = new Ways(this.wagers);
+    this.arrival = new Arrival(game);
     this.lobby = new NightLobby(game, surroundings.members);
     this.rail = new Rail(byId('rail'), {
       members: surroundings.members,
@@ -186,6 +193,7 @@ export class Screen {
     byId('play').addEventListener('keydown', ({ key }) => {
       if (key !== 'Escape') return;
       if (this.#mode === 'bet' && this.#isMoreOpen) byId('more').focus();
+      else if (this.#mode === 'bet') this.#controller?.showFelt(false);
       if (this.#mode === 'bet') this.#isMoreOpen = false;
       this.#setMode('bet');
     });
@@ -194,7 +202,9 @@ export class Screen {
   /** Starts the guide again. A tournament has none, so there it opens the rules. */
   teach() {
     const { night, rules } = this.game;
-    if (night.tournament) return void later(() => import('./rules.js')).then(({ openRules }) => openRules(rules));
+    const { tournament } = night;
+    if (tournament)
+      return void later(() => import('../night/primer.js')).then(({ openPrimer }) => openPrimer(tournament, rules));
     this.guide.start();
     this.#isMoreOpen = false;
     this.#setMode('bet');
@@ -275,11 +285,32 @@ export class Screen {
     else if (action === 'sit' || action === 'back') void game.sit();
     else if (action === 'clear') void wagers.down(...wagers.removable.map(({ bet }) => bet));
     else if (action === 'pass') void (game.doing.has('pass_dice') || game.passDice());
+    else if (action === 'done') this.#controller?.showFelt(false);
     else if (action === 'stay' || action === 'unstay') this.autopilot.stay(action === 'stay');
     else if (action === 'roll' || action === 'ready') {
       this.notice.clear();
       void game.proceed(action);
-    } else game.tell(statusOf(game, surroundings.rebuy, this.autopilot).sentence);
+    } else game.tell(this.#status().sentence);
+  }
+
+  #status() {
+    const { rebuy } = this.surroundings;
+    return this.#controller?.step(rebuy) ?? statusOf(this.game, rebuy, this.autopilot);
+  }
+
+  /** Whether the page lacks the kind of night, or a tournament's controller, which it then loads. */
+  #isPending() {
+    if (this.isTv) return false;
+    if (!this.game.night.tournament) return !this.arrival.isKnown();
+    if (this.#controller === undefined) void this.#loadController();
+    return !this.#controller;
+  }
+
+  async #loadController() {
+    this.#controller = null;
+    const { Controller } = await later(() => import('../tournament/controller.js'));
+    this.#controller = await Controller.load(this.wagers, this.autopilot);
+    this.game.changed();
   }
 
   /** Draws with the next frame, however much happens until then. */
@@ -300,9 +331,20 @@ export class Screen {
     if (dice.isTumbling && !hasLanded) return;
     const isOfEarlierNight = (dice.shown?.round ?? Infinity) < (game.table?.first_round ?? 0);
     if (!game.scene || this.#table !== game.id || isOfEarlierNight) this.#arrive();
+    const isPending = this.#isPending();
+    mark(byId('play'), { 'data-pending': isPending });
+    /** @type {import('./status.js').Status} */
+    const status =
+      isPending && game.scene ? { sentence: words.status.connecting, button: 'connecting' } : this.#status();
+    if (isPending) {
+      this.#controller?.show({ isTv, status, dice: null, roll: null });
+      this.notice.show(status.sentence, null, false);
+      return this.controls.show(wagers, status, { isTakingDown: false, isMoreOpen: false });
+    }
+    this.#markShown();
+    if (entryOf(game) && !this.autopilot.isFeltOpen) [this.#mode, this.#isMoreOpen] = ['bet', false];
     if (this.#mode === 'down' && !wagers.removable.length) this.#mode = 'bet';
 
-    const status = statusOf(game, this.surroundings.rebuy, this.autopilot);
     const hint = { bet: '', down: words.controls.downHint, explain: words.controls.explainHint }[this.#mode];
     const step = isTv || hint || status.isUrgent ? null : this.guide.step(status);
     const latest = game.scene?.roll;
@@ -329,7 +371,7 @@ export class Screen {
     showHold(game);
     showCheck(game, isTv);
     this.lobby.show(isTv);
-    this.ways.show(!isTv && this.#mode === 'bet');
+    this.#controller?.show({ isTv, status, dice: dice.shown, roll });
     mark(byId('play'), {
       'data-round': game.seat?.round ?? null,
       'data-rolling': game.isRolling,
@@ -350,11 +392,13 @@ export class Screen {
   }
 
   #showPurse() {
-    const { seat } = this.game;
+    const { seat, night, node } = this.game;
     const entry = entryOf(this.game);
+    // After a tournament, the chips would contradict the final score.
+    const hasEnded = night.recordOf(node.company.ended?.table ?? null)?.tournament;
     const [balance, unit] = entry
       ? [entry.score, tournamentWords.header.score]
-      : [this.game.balance, words.header.chips];
+      : [hasEnded ? null : this.game.balance, words.header.chips];
     const inPlay = seat?.on_table ?? 0;
     mark(byId('purse'), { 'data-limit': entry?.limit });
     redraw(byId('purse'), [balance, unit, inPlay], () =>
@@ -363,7 +407,7 @@ export class Screen {
         : [
             h('b', { class: balance >= 100_000 ? 'long' : balance >= 1000 && 'medium' }, chips(balance)),
             h('span', {}, unit),
-            h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
+            !entry && h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
           ],
     );
   }

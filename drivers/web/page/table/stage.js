@@ -30,10 +30,12 @@ const LONG_CALL = 12;
 
 const hands = new HandCounter();
 
-/** A roll's name, short enough for a phone. Without a `call`, it names only the dice. @param {{dice: readonly number[], call?: string}} roll */
-export function callOf({ dice: [a = 0, b = 0], call = '' }) {
+/** A roll's name, short enough for a phone. Without a `call`, it names only the dice. @param {{dice: readonly number[], call?: string, net?: number}} roll */
+export function callOf({ dice: [a = 0, b = 0], call = '', net = 0 }) {
   const n = a + b;
   const Total = words.totals[n] ?? '';
+  // It is no winner for a player who has lost on it.
+  if (call === 'natural' && net < 0) return Total;
   const calls = /** @type {Record<string, string>} */ (words.calls);
   const way = [4, 6, 8, 10].includes(n) && calls[a === b ? 'hard' : 'easy'];
   return say(calls[call] ?? calls[n] ?? (way || Total), { n, Total, total: Total.toLowerCase() });

@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * Decides what the table is waiting for, as one sentence and as the state of the main button.
+ * Decides what the table is waiting for, as one sentence and as the state of the main button. A tournament's
+ * players have theirs from `tournament/turn.js`.
  *
  * @module
  */
@@ -12,7 +13,7 @@ import { chips, listNames, say } from '../text/format.js';
 import { words as nightWords } from '../text/night.js';
 import { words } from '../text/table.js';
 import { words as tournamentWords } from '../text/tournament.js';
-import { adviceOf, entryOf, lineOf } from '../tournament/entry.js';
+import { entryOf, lineOf } from '../tournament/entry.js';
 import { lacksLineBet } from './autopilot.js';
 import { plain } from './game.js';
 import { cannotBet } from './wagers.js';
@@ -33,18 +34,24 @@ import { cannotBet } from './wagers.js';
 const { status } = words;
 
 /** Lists players, first those who are offline. @param {Game} game @param {{key: string, name: string}[]} people */
-function names({ night }, people) {
+export function namesOf({ night }, people) {
   const offline = people.filter(({ key }) => night.isOffline(key));
   const marked = offline.map(({ name }) => ({ name: say(status.isOffline, { name }) }));
   return listNames([...marked, ...people.filter((person) => !offline.includes(person))], 'conjunction', 3);
 }
 
+/** The other players whom the shooter must wait for. @param {Game} game @param {Scene} scene */
+export const lateOf = (game, { players }) =>
+  game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
+
 /** Says whom the table waits for, apart from the page's player. @param {Game} game @param {Scene} scene */
-function waitingOf(game, { players }) {
-  const late = game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
+function waitingOf(game, scene) {
+  const [{ players }, late] = [scene, lateOf(game, scene)];
   const people = late.length ? late : players.filter(({ shooter, isYou }) => shooter && !isYou);
   return {
-    sentence: people.length ? say(late.length ? status.waitingFor : status.shooter, { who: names(game, people) }) : '',
+    sentence: people.length
+      ? say(late.length ? status.waitingFor : status.shooter, { who: namesOf(game, people) })
+      : '',
     isUrgent: people.some(({ key }) => game.night.isOffline(key)),
   };
 }
@@ -69,8 +76,6 @@ export function statusOf(game, rebuy, autopilot) {
   if (!scene)
     return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
   const exception = exceptionOf(game, scene, rebuy);
-  const entry = entryOf(game);
-  if (entry && !exception) return tournamentTurnOf(game, scene, entry, autopilot);
   const turn = { ...turnOf(game, scene, autopilot), offersRebuy: cannotBet(game) && rebuy.isOffered };
   const closing = scene.seat.hosting?.closing && { ...turn, sentence: status.closing, isUrgent: true };
   const usual = exception ? { ...exception, isUrgent: true } : closing || turn;
@@ -97,17 +102,17 @@ export function publicStatusOf(game) {
     const owing = scene.players
       .filter((player) => player.awaited || player.shooter)
       .filter(({ key, bets }) => positionOf(tournament, { key, point: scene.seat.point, line: lineOf(bets) }).due);
-    const values = { n: chips(progressOf(tournament).stake), who: names(game, owing) };
+    const values = { n: chips(progressOf(tournament).stake), who: namesOf(game, owing) };
     if (owing.length) return say(tournamentWords.status.stakes, values);
   }
   const sentence = late.length
-    ? say(status.waitingFor, { who: names(game, late) })
-    : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: names(game, [shooter]) });
+    ? say(status.waitingFor, { who: namesOf(game, late) })
+    : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: namesOf(game, [shooter]) });
   return hosting?.last_hand ? `${status.lastHand} ${sentence}` : sentence;
 }
 
 /** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {import('../menu/rebuy.js').Rebuy} rebuy @returns {Status | null} */
-function exceptionOf(game, { seat }, rebuy) {
+export function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
   if (game.isOffline)
     return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
@@ -126,36 +131,15 @@ function exceptionOf(game, { seat }, rebuy) {
   return seat.away ? { sentence: status.away, button: 'back' } : null;
 }
 
-/** @param {Game} game @param {Scene} scene @param {import('../tournament/entry.js').Entry} entry @param {Autopilot} autopilot @returns {Status} */
-function tournamentTurnOf(game, scene, entry, { seconds }) {
-  const turn = turnOf(game, scene, { isStaying: false, seconds });
-  const { seat } = scene;
-  if (!entry.left) return { sentence: tournamentWords.status.over, button: 'over' };
-  if (!seat.seated && (game.doing.has('sit') || seat.hosting?.removed.includes(seat.player)))
-    return { sentence: tournamentWords.status.seating, button: 'connecting' };
-  if (!seat.seated || game.isRolling || game.doing.has('roll')) return turn;
-  const advice = adviceOf(game, entry, game.isShooter ? status.yourDice : waitingOf(game, scene).sentence);
-  const sentence = seat.hosting?.closing
-    ? status.closing
-    : seat.hosting?.last_hand
-      ? `${status.lastHand} ${advice}`
-      : advice;
-  // Ready cannot be undone, and would give up a stake that is not offered yet.
-  const isEarly = !seat.point && (!game.night.isScored || (entry.due > seat.balance && !seat.on_table));
-  if (isEarly && turn.button === 'ready') return { sentence, button: 'stakeFirst' };
-  if (seconds) return { sentence, button: game.isShooter ? 'rollSoon' : 'readySoon', values: { n: seconds } };
-  return { ...turn, sentence, button: turn.button === 'isReady' ? 'waiting' : turn.button };
-}
-
-/** @param {Game} game @param {Scene} scene @param {Pick<Autopilot, 'isStaying' | 'seconds'>} autopilot @returns {Status} */
+/** @param {Game} game @param {Scene} scene @param {Autopilot} autopilot @returns {Status} */
 function turnOf(game, scene, { isStaying, seconds }) {
   const { seat, table, players } = scene;
   if (game.isRolling) return { sentence: status.rolling, button: 'rolling' };
   const shooter = players.find((player) => player.shooter);
   if (!seat.seated) return { sentence: shooter ? status.sit : status.noShooter, button: 'sit' };
-  const late = game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
+  const late = lateOf(game, scene);
   if (shooter?.isYou) {
-    const [who, values] = [names(game, late), { n: late.length }];
+    const [who, values] = [namesOf(game, late), { n: late.length }];
     if (game.doing.has('roll')) {
       if (game.diceWait.sentence) return { sentence: status.diceWait, button: 'diceWait', isUrgent: true };
       return late.length
@@ -179,7 +163,7 @@ function turnOf(game, scene, { isStaying, seconds }) {
       ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values }
       : { sentence: status.youRoll, button: 'roll' };
   }
-  const values = { who: shooter ? names(game, [shooter]) : words.rail.nobody };
+  const values = { who: shooter ? namesOf(game, [shooter]) : words.rail.nobody };
   if (game.doing.has('ready') || players.some(({ isYou, ready }) => isYou && ready)) {
     return {
       ...waitingOf(game, scene),

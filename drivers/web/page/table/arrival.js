@@ -1,0 +1,43 @@
+// @ts-check
+/**
+ * Finds out whether the night at a table is a tournament, so that the page never shows the wrong screen first. It asks
+ * the host's node itself, because the night's record is not among the files of the first bet.
+ *
+ * @module
+ */
+
+/** The time after which a night counts as ordinary. Through a gateway, a request can take a minute to fail. */
+const TIMEOUT_MS = 8000;
+
+export class Arrival {
+  #game;
+  /** The table of the latest request. @type {{id: number, isOrdinary: boolean} | null} */
+  #asked = null;
+
+  /** @param {import('./game.js').Game} game */
+  constructor(game) {
+    this.#game = game;
+  }
+
+  /** Whether `game.night.tournament` can be believed. The first call at a table starts the request. */
+  isKnown() {
+    const { id, table, night } = this.#game;
+    if (!table) return id === null;
+    if (!table.hosting || night.tournament || night.terms) return true;
+    if (this.#asked?.id !== table.id) void this.#ask(table.id, table.owner);
+    return Boolean(this.#asked?.isOrdinary);
+  }
+
+  /** @param {number} id @param {string} host */
+  async #ask(id, host) {
+    const asked = (this.#asked = { id, isOrdinary: false });
+    const settle = () => {
+      asked.isOrdinary = true;
+      this.#game.changed();
+    };
+    const timer = setTimeout(settle, TIMEOUT_MS);
+    const terms = await this.#game.node.nightTerms(host).catch(() => null);
+    clearTimeout(timer);
+    if (terms?.table !== id || !terms.tournament) settle();
+  }
+}
