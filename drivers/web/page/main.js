@@ -145,7 +145,7 @@ new Menu(game, rebuy, members, () => [
   { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
   { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
-const tv = new Tv(game, standings, members, tableParts.dice);
+const tv = new Tv(game, standings, members, tableParts.dice, sound);
 const nights = new Nights(game);
 game.addEventListener('invitation', () => void tv.showCode());
 connectChat(chat);

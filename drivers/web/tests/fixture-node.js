@@ -133,9 +133,13 @@ export class PageNode extends EventTarget {
     this.dispatchEvent(new CustomEvent('event', { detail: { type: 'said', table, from, text } }));
   }
 
-  /** @param {{peer: string}} call Only `address` is supported. */
-  tool({ peer }) {
-    return `address of ${peer}`;
+  /** @param {{tool: string, peer: string}} call Only `address` and `qr` are supported. */
+  tool(call) {
+    return call.tool === 'qr' ? this.#core.tool(call) : `address of ${call.peer}`;
+  }
+
+  async isLinkOpen() {
+    return true;
   }
 
   follow() {}

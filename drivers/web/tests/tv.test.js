@@ -1,5 +1,5 @@
 // @ts-check
-/** The TV's lobby, stakes and events, on the fixture node. `code.test.js` has the way there, and the invitation. */
+/** The TV's lobby and an ordinary night, on the fixture node. `show.test.js` has a tournament, and `code.test.js` the way there. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -216,44 +216,69 @@ test('the TV marks the bets that are off, and a result covers no name', () => {
   });
 });
 
-for (const [kind, played] of /** @type {const} */ ([
-  ['a night', undefined],
-  ['a tournament', 0],
+for (const [kind, played, part] of /** @type {const} */ ([
+  ['a night', undefined, 'felt'],
+  ['a tournament', 0, 'tv-show'],
 ])) {
-  test(`the TV shows the felt as soon as the host starts ${kind}`, () =>
+  test(`the TV leaves its lobby as soon as the host starts ${kind}`, () =>
     screens.open(contest(FEW, { lobby: true, played }), TV, async (page) => {
       await page.locator('#tv-welcome li').first().waitFor();
       await showsLobby(page, true);
       await show(page, contest(FEW, { played }));
-      await showsLobby(page, false);
-      await shoot(page, 'tv-start');
+      await page.locator('#tv-welcome').waitFor({ state: 'hidden' });
+      await page.locator(`#${part}`).waitFor();
+      assert.equal(await page.locator('#felt:visible, #tv-show:visible').count(), 1);
+      await shoot(page, `tv-start-${part}`);
     }));
-
-  test(`a made point, a seven-out and a new leader of ${kind} get a banner once the dice have landed`, () => {
-    /** @param {number} round @param {string} call @param {number[]} scores */
-    const rolled = (round, call, scores) =>
-      afterRoll(contest(FEW, { round, played, scores }), call === 'seven_out' ? [3, 4] : [4, 4], call);
-    return screens.open(rolled(7, 'seven_out', [510, 490, 480]), { ...TV, motion: true }, async (page) => {
-      const banners = await recordBanners(page);
-      await page.locator('#goal', { hasText: 'Maya leads' }).waitFor();
-      assert.equal(await page.locator('#tv-highlights').textContent(), '');
-      await show(page, rolled(8, 'point_made', [520, 540, 470]));
-      await banners('Point made!The pass line wins.', 'Bert takes the lead!');
-      await shoot(page, 'tv-point-made');
-      await show(page, rolled(9, 'seven_out', [510, 530, 480]));
-      await banners('Seven out!The pass line loses.');
-      await page.locator('#tv-roll').waitFor({ state: 'hidden' });
-      await show(page, rolled(10, 'point_set', [530, 530, 480]));
-      await banners('Maya and Bert share the lead!');
-      await show(page, rolled(11, 'point_stays', [535, 530, 480]));
-      await banners('Maya takes the lead!');
-    });
-  });
 }
+
+test('a made point, a seven-out and a new leader get a banner once the dice have landed', () => {
+  /** @param {number} round @param {string} call @param {number[]} scores */
+  const rolled = (round, call, scores) =>
+    afterRoll(contest(FEW, { round, scores }), call === 'seven_out' ? [3, 4] : [4, 4], call);
+  return screens.open(rolled(7, 'seven_out', [510, 490, 480]), { ...TV, motion: true }, async (page) => {
+    const banners = await recordBanners(page);
+    await page.locator('#goal', { hasText: 'Maya leads' }).waitFor();
+    assert.equal(await page.locator('#tv-highlights').textContent(), '');
+    await show(page, rolled(8, 'point_made', [520, 540, 470]));
+    await banners('Point made!The pass line wins.', 'Bert takes the lead!');
+    await shoot(page, 'tv-point-made');
+    await show(page, rolled(9, 'seven_out', [510, 530, 480]));
+    await banners('Seven out!The pass line loses.');
+    await page.locator('#tv-roll').waitFor({ state: 'hidden' });
+    await show(page, rolled(10, 'point_set', [530, 530, 480]));
+    await banners('Maya and Bert share the lead!');
+    await show(page, rolled(11, 'point_stays', [535, 530, 480]));
+    await banners('Maya takes the lead!');
+  });
+});
+
+test('the field lights up only for a bet on it, and goes out before the next roll', () =>
+  screens.open(contest(FEW, { round: 7 }), TV, async (page) => {
+    const field = page.locator('#felt [data-bet="field"]');
+    await page.locator('#tv-standings').waitFor();
+    await show(page, afterRoll(contest(FEW, { round: 8 }), [4, 5], 'point_stays'));
+    await page.locator('#words', { hasText: 'Nine' }).waitFor();
+    assert.equal(await field.getAttribute('data-result'), null);
+    const isLit = await field.evaluateHandle((spot) => () => getComputedStyle(spot).boxShadow !== 'none');
+    await show(page, afterRoll(contest(FEW, { round: 9 }), [4, 6], 'point_stays', { Bert: { field: 5 } }));
+    await field.and(page.locator('[data-result="won"]')).waitFor();
+    await page.waitForFunction((isLit) => !isLit(), isLit);
+  }));
+
+test('a phone loads no styles of the TV', () =>
+  screens.open(contest(FEW, { played: 0 }), { size: SIZES.small }, async (page) => {
+    const sheets = () => [...document.styleSheets].filter(({ href }) => /\/tv\b/.test(href ?? '')).length;
+    await page.locator('link[href$="closing.css"]').waitFor({ state: 'attached' });
+    assert.equal(await page.evaluate(sheets), 0);
+    await page.evaluate(() => void (location.hash += '&tv'));
+    await page.locator('#tv-show').waitFor();
+    assert.equal(await page.evaluate(sheets), 4);
+  }));
 
 test('a tournament’s lobby has the rules, each player once, and an example that moves only if it may', () =>
   screens.open(contest(TWELVE, { lobby: true, played: 0 }), TV, async (page) => {
-    await page.locator('#tv-welcome', { hasText: '10, then 25, then 50' }).waitFor();
+    await page.locator('#tv-welcome', { hasText: /starts with 500.*stake 10.*stake 25.*stake 50/ }).waitFor();
     await page.locator('#rail', { hasText: 'Jo' }).waitFor();
     await shoot(page, 'tv-lobby-twelve');
     assert.equal(await page.locator('#tv-welcome li').count(), 3);
@@ -267,29 +292,3 @@ test('a tournament’s lobby has the rules, each player once, and an example tha
     await page.emulateMedia({ reducedMotion: 'no-preference' });
     await page.waitForFunction(isMoving);
   }));
-
-test('the standings cover the felt from the end of a round until the next throw', () => {
-  const scores = [640, 1255, 640, 590, 560, 500, 480, 455, 300, 120, 0, -25];
-  const playing = contest(TWELVE, { round: 20, played: 15, scores: scores.with(3, 2000) });
-  return screens.open(playing, TV, async (page) => {
-    const interval = page.locator('#tv-interval');
-    await page.locator('#tv-standings', { hasText: '2,000' }).waitFor();
-    await page.locator('#goal[data-round="2"]', { hasText: /stake 25/i }).waitFor();
-    await shoot(page, 'tv-play-twelve');
-    await fitsEveryTv(page, '#goal, #tv-standings, #waits');
-    assert.equal(await interval.textContent(), '');
-
-    const between = afterRoll(contest(TWELVE, { round: 21, played: 16, scores }), [3, 4], 'seven_out');
-    const banners = await recordBanners(page);
-    await show(page, between);
-    await banners('Seven out!The pass line loses.', 'Bert takes the lead!');
-    await shoot(page, 'tv-interval-twelve');
-    assert.match(await interval.innerText(), /^After round 2[^]*Last round: the stake is 50/);
-    const lines = await interval.locator('li').allTextContents();
-    assert.deepEqual([...lines.slice(0, 3), lines[11]], ['1 Bert 1,255', '2 Maya 640', '2 Chloe 640', '12 Jo −25']);
-    await fitsEveryTv(page, '#tv-interval, #tv-interval li');
-    await audit(page);
-    await show(page, { ...between, seat: { ...between.seat, rolling: true } });
-    assert.equal(await interval.textContent(), '');
-  });
-});

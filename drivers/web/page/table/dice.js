@@ -16,14 +16,18 @@ import { mayAnimate } from '../ui/preferences.js';
 
 const TUMBLE_MS = 600;
 const HURRIED_MS = 250;
+/** Every roll has landed this long after it came, however many wait and however late the timers are. */
+const MAX_DELAY_MS = 1500;
 /** The number of faces that a die shows before it settles. */
 const TURNS = 5;
 
-/** Fires `thrown` when the dice leave the hand and `landed` when they lie still. */
+/** Fires `thrown`, with `{dice, duration}`, when the dice leave the hand, and `landed` when they lie still. */
 export class Dice extends EventTarget {
   /** The roll that lies on the table. @type {Throw | null} */
   shown = null;
-  /** The tumbling roll and those that wait for it. @type {Throw[]} */
+  /** The duration of a throw, if it is not the usual one. @type {number | null} */
+  tumbleMs = null;
+  /** The tumbling roll and those that wait for it. @type {(Throw & {landsBy: number})[]} */
   #queue = [];
   #dice = [h('span'), h('span')];
 
@@ -52,13 +56,15 @@ export class Dice extends EventTarget {
 
   /** @param {Throw} roll */
   throw(roll) {
-    if (this.#queue.push(roll) === 1) void this.#play();
+    if (this.#queue.push({ ...roll, landsBy: performance.now() + MAX_DELAY_MS }) === 1) void this.#play();
   }
 
   async #play() {
     for (let roll = this.#queue[0]; roll; roll = this.#queue[0]) {
-      this.dispatchEvent(new Event('thrown'));
-      if (mayAnimate()) await this.#tumble(roll, this.#queue.length > 1 ? HURRIED_MS : TUMBLE_MS);
+      const wanted = this.#queue.length > 1 ? HURRIED_MS : (this.tumbleMs ?? TUMBLE_MS);
+      const duration = mayAnimate() ? Math.min(wanted, roll.landsBy - performance.now()) : 0;
+      this.dispatchEvent(new CustomEvent('thrown', { detail: { dice: roll.dice, duration } }));
+      if (duration > 0) await this.#tumble(roll, duration);
       this.rest(roll);
       this.#queue.shift();
       // A listener may not throw dice, or two loops would run.
@@ -68,6 +74,7 @@ export class Dice extends EventTarget {
 
   /** @param {Throw} roll @param {number} duration */
   async #tumble({ dice }, duration) {
+    const [end, step] = [performance.now() + duration, duration / (TURNS + 1)];
     this.#dice.forEach((element, index) => {
       const spin = index ? 620 : 800;
       element.animate(
@@ -85,10 +92,11 @@ export class Dice extends EventTarget {
         { duration, easing: 'ease-out' },
       );
     });
-    for (let turn = TURNS; turn >= 0; turn -= 1) {
+    // A hidden page's timers are slow, so it skips the rest.
+    for (let left = duration; left > 0 && !document.hidden; left = end - performance.now()) {
+      const turn = Math.min(TURNS, Math.floor(left / step));
       this.#faces(dice.map((face, index) => ((face - 1 + turn * (index ? 5 : 2)) % 6) + 1));
-      // A hidden page's timers are slow, so it skips the rest.
-      if (!document.hidden) await new Promise((resolve) => setTimeout(resolve, duration / (TURNS + 1)));
+      await new Promise((resolve) => setTimeout(resolve, Math.min(step, left)));
     }
   }
 

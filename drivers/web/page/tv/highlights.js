@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The TV's banners for a point that is made, a seven-out and a change of the lead. They wait for the dice to land, and
+ * An ordinary night's banners on the TV, for a point that is made, a seven-out and a change of the lead. They wait for the dice to land, and
  * leave out what happened before the TV came to the table.
  *
  * @module
@@ -107,12 +107,10 @@ const contestOf = ({ night }) => [night.record?.night.started_ms, Boolean(night.
 
 /** The keys of the players in first place: none unless somebody is behind them, and `null` if they are unknown. @param {Game} game */
 function currentLeaders({ night, table }) {
-  const { record, tournament } = night;
-  if (!record || (tournament && !night.isScored)) return null;
+  const { record } = night;
+  if (!record) return null;
   const staking = table?.bets.map(({ player }) => player);
-  const rows = tournament
-    ? night.ranked
-    : ranking(record.standings, 'tonight', record, staking).map(({ player, place }) => ({ key: player.peer, place }));
+  const rows = ranking(record.standings, 'tonight', record, staking);
   const isContested = rows.some(({ place }) => place && place > 1);
-  return rows.filter(({ place }) => isContested && place === 1).map(({ key }) => key);
+  return rows.filter(({ place }) => isContested && place === 1).map(({ player }) => player.peer);
 }

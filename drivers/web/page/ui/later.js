@@ -65,14 +65,16 @@ export async function later(load) {
   return module;
 }
 
-/** Adds a style sheet, and retries until it has loaded. @param {URL} url */
+/** Adds a style sheet, and retries until it has loaded. @param {URL} url @returns {Promise<unknown>} */
 export function loadStyles(url) {
-  const link = h('link', { rel: 'stylesheet', href: url.href });
-  link.addEventListener('error', () => {
-    link.remove();
-    setTimeout(() => loadStyles(url), STYLES_RETRY_MS);
+  return new Promise((resolve) => {
+    const link = h('link', { rel: 'stylesheet', href: url.href, onload: resolve });
+    link.addEventListener('error', () => {
+      link.remove();
+      setTimeout(() => resolve(loadStyles(url)), STYLES_RETRY_MS);
+    });
+    document.head.append(link);
   });
-  document.head.append(link);
 }
 
 /** All parts share one message, so that one's failure does not replace the result of a tap. */

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Synthesised sound and vibration. Browsers allow both only after a touch or a key press.
+ * Synthesised sound and vibration. Most browsers allow both only after a touch or a key press.
  *
  * @module
  */
@@ -8,10 +8,12 @@
 import { isSet, remember } from './preferences.js';
 
 /**
- * A `clack` is a burst of filtered noise and a `tone` a decaying note: [start in seconds, Hz, volume].
+ * A `clack` is a burst of filtered noise and a `tone` a decaying note: [start in seconds, Hz, volume, seconds].
  *
- * @type {Record<'chip' | 'dice' | 'win' | 'lose' | 'turn', {clacks?: number[][], tones?: number[][], buzz: number[]}>}
+ * @typedef {Record<string, {clacks?: number[][], tones?: number[][], wave?: OscillatorType, buzz?: number[]}>} Effects
  */
+
+/** @type {Effects} */
 const EFFECTS = {
   chip: {
     clacks: [
@@ -63,10 +65,14 @@ const EFFECTS = {
   },
 };
 
-/** Fires `change` when it is muted or unmuted. */
+/** Fires `change` when it is muted, unmuted or unblocked. */
 export class Sound extends EventTarget {
   isMuted = isSet('muted');
+  /** Replaces the usual effects. @type {Effects | null} */
+  effects = null;
   #wasTouched = false;
+  /** Whether the latest touch has unblocked the sound, and so must not mute it. */
+  #wasBlocked = false;
   /** @type {AudioContext | null} */
   #context = null;
   /** @type {AudioBuffer | null} */
@@ -74,29 +80,39 @@ export class Sound extends EventTarget {
 
   constructor() {
     super();
-    for (const name of ['click', 'keydown']) addEventListener(name, () => this.#unlock(), { capture: true });
+    const onTouch = () => {
+      [this.#wasBlocked, this.#wasTouched] = [this.isBlocked, true];
+      this.start();
+    };
+    for (const name of ['click', 'keydown']) addEventListener(name, onTouch, { capture: true });
+  }
+
+  /** Whether the browser waits for a touch after `start`. */
+  get isBlocked() {
+    return !this.isMuted && !this.#wasTouched && this.#context?.state === 'suspended';
   }
 
   toggle() {
-    this.isMuted = !this.isMuted;
+    this.isMuted = !this.isMuted && !this.#wasBlocked;
     remember('muted', this.isMuted);
-    this.#unlock();
+    this.start();
     this.play('chip');
     this.dispatchEvent(new Event('change'));
   }
 
-  #unlock() {
-    this.#wasTouched = true;
+  /** Turns the sound on, if the browser allows it. */
+  start() {
     if (this.isMuted || !globalThis.AudioContext) return;
     this.#context ??= new AudioContext();
+    this.#context.onstatechange = () => this.dispatchEvent(new Event('change'));
     if (this.#context.state !== 'running') this.#context.resume().catch(() => {});
   }
 
-  /** @param {keyof typeof EFFECTS} name */
+  /** @param {string} name */
   play(name) {
-    if (this.isMuted || !this.#wasTouched || document.hidden) return;
-    const { clacks = [], tones = [], buzz } = EFFECTS[name];
-    navigator.vibrate?.(buzz);
+    if (this.isMuted || document.hidden) return;
+    const { clacks = [], tones = [], wave = 'triangle', buzz } = (this.effects ?? EFFECTS)[name] ?? {};
+    if (buzz && this.#wasTouched) navigator.vibrate?.(buzz);
     const context = this.#context;
     // A suspended context would play everything at once when it resumes.
     if (context?.state !== 'running') return;
@@ -110,9 +126,9 @@ export class Sound extends EventTarget {
         0.05,
       );
     }
-    for (const [start = 0, frequency, volume = 0] of tones) {
-      const source = new OscillatorNode(context, { type: 'triangle', frequency });
-      decay(source, source, start, volume, 0.45);
+    for (const [start = 0, frequency, volume = 0, seconds = 0.45] of tones) {
+      const source = new OscillatorNode(context, { type: wave, frequency });
+      decay(source, source, start, volume, seconds);
     }
   }
 }
