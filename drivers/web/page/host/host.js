@@ -6,6 +6,7 @@
  */
 
 import { describeLink, isUsedUp, shareable, shortCode } from '../menu/invite.js';
+import { wishesOf } from '../night/rematch.js';
 import { chips, say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
 import { h, put, redraw } from '../ui/dom.js';
@@ -145,10 +146,11 @@ export class HostTools extends EventTarget {
     // The host's own player passes the dice from the menu, and keeps the seat.
     const shooter = game.players.find((player) => player.peer === game.shooter && !isOwn(player));
     const isInLobby = game.paused && state.night?.in_lobby;
+    const wishes = game.is_open ? '' : wishesOf(this.game);
     const close = () => this.#sheet?.close();
     redraw(
       this.#table,
-      [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night, state.night?.tournament],
+      [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night, state.night?.tournament, wishes],
       () => [
         h('h3', {}, words.table),
         game.is_open
@@ -159,6 +161,7 @@ export class HostTools extends EventTarget {
               game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
             )
           : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),
+        wishes && h('p', { id: 'host-wishes', class: 'card' }, wishes),
         !game.is_open && state.night && this.#tool('play_again', undefined, close),
         !game.is_open && state.night && !state.night.tournament && this.#tool('play_equal', undefined, close),
         game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),

@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * The closing screen, which replaces the table after a night: the winner, the standings, the season, the records and the
- * charts. The header and its sheets stay usable.
+ * charts, or after a tournament the parts of `finale.js`. The header and its sheets stay usable.
  *
  * @module
  */
@@ -19,8 +19,9 @@ import { loadStyles } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { MAX_LINES, TEXT, charted, diceChart, seriesChart } from './charts.js';
 import { saveCsv, savePicture, saveProof } from './files.js';
-import { seasonOf, standingsOf } from './tables.js';
-import { listOf, verdictOf } from './verdict.js';
+import { Finale } from './finale.js';
+import { Rematch } from './rematch.js';
+import { checked, scoresOf, seasonOf, standingsOf } from './tables.js';
 
 /** @typedef {import('./summary.js').Summary} Summary */
 /** @typedef {import('./charts.js').Shape} Shape */
@@ -39,15 +40,17 @@ export class Closing {
   #standings = h('div', { id: 'closing-standings', class: 'standings' });
   #season = h('div', { id: 'closing-season', class: 'standings' });
   #outlook = h('p', { class: 'quiet' });
+  #start = this.#rematch(words.again, false, { id: 'closing-again', class: 'primary' });
   #again = h(
     'div',
     { class: 'rematch' },
-    this.#rematch(words.again, false, { id: 'closing-again', class: 'primary' }),
+    this.#start,
     this.#rematch(words.againEqual, true, { id: 'closing-equal', 'aria-describedby': 'closing-equal-how' }),
     h('p', { id: 'closing-equal-how', class: 'quiet' }, words.equalHow),
   );
   #toTable = h('button', { id: 'closing-leave', type: 'button', class: 'primary' }, words.toTable);
-  #next = h('div', { id: 'closing-next' }, this.#outlook, this.#again, this.#toTable);
+  #next = h('div', { id: 'closing-next' });
+  #wishes;
   #figures = h('div', { id: 'closing-figures' });
   #note = h('p', { id: 'closing-note', role: 'status' });
   #progress = h('progress', { 'aria-labelledby': 'closing-note' });
@@ -67,18 +70,8 @@ export class Closing {
     ),
     this.#proof,
   );
-  #element = h(
-    'main',
-    { id: 'closing' },
-    this.#hero,
-    this.#next,
-    this.#standings,
-    this.#season,
-    this.#status,
-    this.#figures,
-    this.#footer,
-    this.#message,
-  );
+  #element = h('main', { id: 'closing' });
+  #finale;
   /** What each part shows. @type {Map<Element, string>} */
   #shown = new Map();
   /** The shapes of each chart, for its size. @type {WeakMap<Element, (width: number, height: number) => Shape[]>} */
@@ -88,10 +81,15 @@ export class Closing {
   /** @param {import('../table/game.js').Game} game @param {() => void} leave Goes from a missed night to the table. */
   constructor(game, leave) {
     this.#game = game;
+    this.#wishes = new Rematch(game, { error: (message) => this.#tell(message) });
+    put(this.#next, this.#outlook, this.#again, this.#wishes.button, this.#wishes.wishes, this.#toTable);
     this.#toTable.addEventListener('click', leave);
     hostLink.addEventListener('change', () => this.#summary && this.#drawNext(this.#summary));
     // The server may stop when the night ends, so the styles load long before.
     loadStyles(new URL('closing.css', import.meta.url));
+    this.#finale = new Finale(this.#element, (place) =>
+      game.dispatchEvent(new CustomEvent('podium', { detail: place })),
+    );
     // The table's own message line is hidden.
     game.addEventListener(
       'tell',
@@ -106,45 +104,58 @@ export class Closing {
 
   /** @param {Summary} summary */
   show(summary) {
-    const isNew = !this.isShown;
+    const isNew = summary.isFinale !== this.#summary?.isFinale;
     this.#summary = summary;
-    const { night, table, kind, subject, title, detail, winners, rows, season, others, bank, state, figures, records } =
-      summary;
+    const { night, table, kind, season, state, isScored, isFinale } = summary;
     mark(this.#element, {
       'data-night': night,
       'data-table': table,
       'data-kind': kind,
+      'data-scored': isScored,
+      'data-finale': isFinale,
       'data-season': season.length > 0,
       'data-state': state,
       'data-rolls': state === 'complete' && summary.progress.done,
     });
-    this.#element.style.setProperty('--season-rows', String(Math.min(season.length, MAX_LINES + 1) + 1));
-    const extraRows = (others ? 2 : 1) + (summary.check ? 1 : 0);
-    this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + extraRows));
-    this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
-    this.#redraw(this.#standings, [kind, rows, others, bank, summary.check], () =>
-      checked(summary, standingsOf(summary)),
-    );
+    if (isFinale) this.#finale.show(summary);
+    else this.#drawReport(summary);
     this.#proof.hidden = !summary.hasProof;
-    this.#redraw(this.#season, [night, season], () => seasonOf(summary));
     this.#drawNext(summary);
-    this.#redraw(
-      this.#figures,
-      [rows.map(({ key, name, colour }) => [key, name, colour]), records, figures?.rolls],
-      () => this.#figuresOf(summary),
-    );
-    this.#drawStatus(summary);
     if (!isNew) return;
+    const parts = isFinale
+      ? [this.#finale.stage, this.#finale.own, this.#next, this.#finale.results]
+      : [this.#hero, this.#next, this.#standings, this.#season, this.#status, this.#figures];
+    put(this.#element, ...parts, this.#footer, this.#message);
     byId('play').after(this.#element);
     byId('play').hidden = true;
     document.body.classList.add('closing');
     if (!Sheet.top) byId('closing-title').focus({ preventScroll: true });
   }
 
+  /** Draws an ordinary night, or one whose host has stopped. @param {Summary} summary */
+  #drawReport(summary) {
+    const { night, kind, subject, title, detail, winners, rows, season, others, bank, figures, records } = summary;
+    this.#element.style.setProperty('--season-rows', String(Math.min(season.length, MAX_LINES + 1) + 1));
+    const extraRows = (others ? 2 : 1) + (summary.check ? 1 : 0);
+    this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + extraRows));
+    this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
+    this.#redraw(this.#standings, [kind, rows, others, bank, summary.check], () =>
+      checked(summary, summary.isScored ? scoresOf(summary) : standingsOf(summary)),
+    );
+    this.#redraw(this.#season, [night, season], () => seasonOf(summary));
+    this.#redraw(
+      this.#figures,
+      [rows.map(({ key, name, colour }) => [key, name, colour]), records, figures?.rolls],
+      () => this.#figuresOf(summary),
+    );
+    this.#drawStatus(summary);
+  }
+
   hide() {
     if (!this.isShown) return;
     const hadFocus = this.#element.contains(document.activeElement);
     this.#summary = null;
+    this.#finale.hide();
     this.#element.remove();
     byId('play').hidden = false;
     document.body.classList.remove('closing');
@@ -167,12 +178,15 @@ export class Closing {
   }
 
   /** Says what comes next, and offers the way there. @param {Summary} summary */
-  #drawNext({ kind, rows }) {
+  #drawNext(summary) {
+    const { kind, rows, isFinale } = summary;
     const canStart = kind === 'final' && Boolean(hostLink.state?.night);
     const isLate = !wantsTv() && !rows.some(({ isYou }) => isYou);
-    const outlooks = { final: isLate ? words.late : words.next, missed: words.missed, stopped: words.stopped.next };
-    tell(this.#outlook, outlooks[kind]);
-    this.#outlook.hidden = canStart;
+    const takesWishes = this.#wishes.show(summary, !canStart && !wantsTv() && !isLate);
+    const final = isLate ? words.late : takesWishes ? words.rematch.onTv : words.next;
+    tell(this.#outlook, { final, missed: words.missed, stopped: words.stopped.next }[kind]);
+    this.#outlook.hidden = canStart || !this.#wishes.button.hidden;
+    tell(this.#start, isFinale && hostLink.state?.night?.tournament ? words.rematch.start : words.again);
     this.#again.hidden = !canStart;
     // A tournament always has equal chips.
     for (const part of this.#again.querySelectorAll('#closing-equal, #closing-equal-how'))
@@ -182,7 +196,7 @@ export class Closing {
   }
 
   /** @param {Summary} summary */
-  #drawStatus({ kind, state, progress, figures }) {
+  #drawStatus({ kind, state, progress, figures, isScored }) {
     const isFetching = state === 'loading' && this.#game.node.condition.online;
     const notes = {
       complete: figures ? '' : words.noRolls,
@@ -190,7 +204,7 @@ export class Closing {
       missing: kind === 'final' ? words.missing : '',
     };
     tell(this.#note, notes[state]);
-    this.#status.hidden = !notes[state];
+    this.#status.hidden = isScored || !notes[state];
     mark(this.#progress, { hidden: !isFetching, max: progress.of || null, value: progress.of ? progress.done : null });
   }
 
@@ -300,20 +314,6 @@ export class Closing {
     clearTimeout(this.#messageTimer);
     this.#messageTimer = setTimeout(() => tell(this.#message, ''), MESSAGE_MS);
   }
-}
-
-/** Puts an alarm before a tournament's standings, and any other verdict after them. @param {Summary} summary @param {Child[]} standings */
-function checked({ check }, standings) {
-  if (!check) return standings;
-  const claims =
-    check.claims.length > 0 &&
-    h(
-      'div',
-      { id: 'closing-claims', class: 'score-check quiet' },
-      h('p', {}, words.check.claims),
-      listOf(check.claims),
-    );
-  return check.alarms.length ? [verdictOf(check), ...standings, claims] : [...standings, verdictOf(check), claims];
 }
 
 /** @param {Summary} summary */

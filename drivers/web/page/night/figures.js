@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The records and series of a night, computed from all its rolls. Of equal records, the earliest counts.
+ * The records and series of a night, computed from all its rolls. Of equal hands, the earliest counts.
  *
  * @module
  */
@@ -10,7 +10,7 @@
  * @typedef {object} Figures
  * @property {number} rolls
  * @property {{shooter: string | null, rolls: number} | null} longestHand
- * @property {{player: string, net: number} | null} biggestWin One player's net result of one roll.
+ * @property {{players: string[], net: number} | null} biggestWin A net result of one roll, and everybody who had it.
  * @property {{total: number, count: number, expected: number}[]} dice For the totals from 2 to 12.
  * @property {Map<string, number[]>} series Each player's net winnings at the start and after each roll.
  */
@@ -53,10 +53,8 @@ function longestHand(entries) {
 
 /** @param {Entry[]} entries */
 function biggestWin(entries) {
-  /** @type {Figures['biggestWin']} */
-  let biggest = null;
-  for (const { nets } of entries) {
-    for (const [player, net] of nets) if (net > (biggest?.net ?? 0)) biggest = { player, net };
-  }
-  return biggest;
+  const wins = entries.flatMap(({ nets }) => nets);
+  const net = wins.reduce((best, [, amount]) => Math.max(best, amount), 0);
+  const players = new Set(wins.filter(([, amount]) => amount === net).map(([player]) => player));
+  return net > 0 ? { players: [...players], net } : null;
 }

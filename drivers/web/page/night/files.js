@@ -6,18 +6,22 @@
  */
 
 import { csvOf } from '../social/book.js';
-import { chips, say, signed } from '../text/format.js';
+import { chips, listNames, say, signed } from '../text/format.js';
 import { words } from '../text/closing.js';
-import { noteOf, words as social } from '../text/social.js';
+import { counted, noteOf, words as social } from '../text/social.js';
 import { colourOf, initialOf } from '../ui/avatar.js';
+import { CROWN } from '../ui/crown.js';
 import { save } from '../ui/device.js';
 import { h } from '../ui/dom.js';
 import { TEXT, charted, diceChart, seriesChart } from './charts.js';
+import { MAX_FACES, stepsOf } from './podium.js';
 
 /** @typedef {import('./summary.js').Summary} Summary */
 
 /** The picture's layout, in the units of the charts. */
 const [WIDTH, MARGIN, HERO, ROW, RECORDS, SERIES, DICE, HEADING] = [360, 18, 104, 24, 66, 190, 120, 34];
+/** The heights of a tournament's podium, and of a row with an award. */
+const [PODIUM, SCORE_ROW] = [176, 38];
 const PIXELS_PER_UNIT = 3;
 /** The most rows of the picture; phones limit the size of a canvas. */
 const MAX_ROWS = 32;
@@ -77,18 +81,21 @@ export function saveProof({ name, night, startedMs, rows }, node) {
 
 /** Returns whether the browser could make the picture. @param {Summary} summary */
 export async function savePicture(summary) {
-  const { figures, rows } = summary;
-  const standings =
-    (Math.min(rows.length, MAX_ROWS + 1) + (summary.isScored ? 0 : summary.others ? 2 : 1)) * ROW + MARGIN;
-  const height = HERO + standings + (figures ? RECORDS + 2 * HEADING + SERIES + DICE : 0) + MARGIN;
+  const { figures, rows, isScored, winners } = summary;
+  const listed = Math.min(rows.length, MAX_ROWS + 1);
+  const standings = (isScored ? listed * SCORE_ROW : (listed + (summary.others ? 2 : 1)) * ROW) + MARGIN;
+  const podium = isScored && winners.length ? PODIUM : 0;
+  const height = HERO + podium + standings + (figures ? RECORDS + 2 * HEADING + SERIES + DICE : 0) + MARGIN;
   const canvas = h('canvas', { width: WIDTH * PIXELS_PER_UNIT, height: height * PIXELS_PER_UNIT });
   const context = canvas.getContext('2d');
   if (!context) return false;
   const painter = new Painter(context);
   painter.fill('tone-ground', `M0 0H${WIDTH}V${height}H0z`);
   paintHero(painter, summary);
-  context.translate(MARGIN, HERO + MARGIN / 2);
-  paintStandings(painter, summary);
+  context.translate(0, HERO);
+  if (podium) paintPodium(painter, summary);
+  context.translate(MARGIN, podium + MARGIN / 2);
+  (isScored ? paintScores : paintStandings)(painter, summary);
   context.translate(0, standings);
   if (figures) {
     const width = WIDTH - 2 * MARGIN;
@@ -121,21 +128,88 @@ function paintHero(painter, { name, subject, title, detail }) {
 }
 
 /** @param {Painter} painter @param {Summary} summary */
-function paintStandings(painter, { rows, others, bank, isScored }) {
+function paintPodium(painter, { rows }) {
+  const steps = stepsOf(rows).sort((a, b) => Number(b.place === 2) - Number(a.place === 2));
+  const width = Math.min(150, (WIDTH - 2 * MARGIN) / steps.length);
+  painter.fill('tone-felt', `M0 -1H${WIDTH}V${PODIUM}H0z`);
+  steps.forEach(({ place, players }, index) => {
+    const [x, top] = [WIDTH / 2 + (index - (steps.length - 1) / 2) * width, PODIUM - 98 + 17 * place];
+    const centred = { x, align: /** @type {const} */ ('middle'), room: width - 10 };
+    const faces = players.slice(0, MAX_FACES);
+    painter.fill(`tone-place-${place}`, `M${x - width / 2 + 2} ${top}h${width - 4}V${PODIUM}h${4 - width}z`);
+    painter.text({
+      ...centred,
+      tone: 'tone-ground',
+      text: words.podium.places[place - 1] ?? '',
+      y: top + 14,
+      size: 14,
+      isHeading: true,
+    });
+    painter.text({ ...centred, tone: 'tone-ground', text: chips(players[0]?.score ?? 0), y: top + 33, size: 18 });
+    painter.text({
+      ...centred,
+      tone: 'tone-ink',
+      text: listNames(players, 'conjunction', MAX_FACES),
+      y: top - 12,
+      size: 14,
+    });
+    faces.forEach((player, at) => painter.face(player, x + 32 * (at - (faces.length - 1) / 2), top - 43, 19));
+    if (place !== 1) return;
+    painter.context.save();
+    painter.context.transform(1.5, 0, 0, 1.5, x - 18, top - 88);
+    painter.fill('tone-gold', CROWN);
+    painter.context.restore();
+  });
+}
+
+/** @param {Painter} painter @param {Summary} summary */
+function paintScores(painter, { rows }) {
+  const width = WIDTH - 2 * MARGIN;
+  const label = { x: 48, align: /** @type {const} */ ('start'), room: width - 105 };
+  rows.slice(0, MAX_ROWS).forEach((row, index) => {
+    const [y, { name, place, score, award, wins }] = [(index + 0.5) * SCORE_ROW, row];
+    const note = noteOf(row, wins ? counted(wins, words.win) : '');
+    painter.text({ tone: 'tone-quiet', text: String(place ?? '–'), x: 12, y, align: 'end', size: 12 });
+    painter.face(row, 29, y, 11);
+    painter.text({
+      ...label,
+      tone: 'tone-ink',
+      text: note ? `${name} (${note})` : name,
+      y: award ? y - 7 : y,
+      size: 13,
+    });
+    if (award) painter.text({ ...label, tone: 'tone-gold', text: `${award.title}: ${award.fact}`, y: y + 8 });
+    painter.text({
+      tone: 'tone-ink',
+      text: score === null ? '–' : chips(score),
+      x: width,
+      y,
+      align: 'end',
+      size: 15,
+      room: 52,
+    });
+    painter.fill('tone-line', `M0 ${y + SCORE_ROW / 2}h${width}v.5H0z`);
+  });
+  if (rows.length <= MAX_ROWS) return;
+  const more = say(social.standings.more, { n: rows.length - MAX_ROWS });
+  painter.text({ ...label, tone: 'tone-quiet', text: more, y: (MAX_ROWS + 0.5) * SCORE_ROW, size: 13 });
+}
+
+/** @param {Painter} painter @param {Summary} summary */
+function paintStandings(painter, { rows, others, bank }) {
   const [width, text] = [WIDTH - 2 * MARGIN, social.standings];
   const lines = [
     ...rows.slice(0, MAX_ROWS),
     ...(rows.length > MAX_ROWS ? [{ name: say(text.more, { n: rows.length - MAX_ROWS }), net: null }] : []),
-    ...(others && !isScored ? [{ name: text.others, net: others }] : []),
-    ...(isScored ? [] : [{ name: text.bank, net: bank }]),
+    ...(others ? [{ name: text.others, net: others }] : []),
+    { name: text.bank, net: bank },
   ];
   lines.forEach((line, index) => {
     const [y, { name, net }] = [(index + 0.5) * ROW, line];
     const note = 'rank' in line && noteOf(line);
     if ('rank' in line) {
       painter.text({ tone: 'tone-quiet', text: String(line.place ?? '–'), x: 14, y, align: 'end', size: 12 });
-      painter.fill(colourOf(line), `M22 ${y}a9 9 0 0 0 18 0a9 9 0 0 0-18 0`);
-      painter.text({ tone: 'tone-ground', text: initialOf(line), x: 31, y, align: 'middle' });
+      painter.face(line, 31, y, 9);
       painter.fill('tone-line', `M0 ${y + ROW / 2}h${width}v.5H0z`);
     }
     painter.text({
@@ -147,11 +221,10 @@ function paintStandings(painter, { rows, others, bank, isScored }) {
       size: 13,
       room: width - 140,
     });
-    const score = 'rank' in line && line.score !== null ? chips(line.score) : '–';
     if (net !== null)
       painter.text({
-        tone: isScored || !net ? 'tone-ink' : net > 0 ? 'tone-good' : 'tone-bad',
-        text: isScored ? score : signed(net),
+        tone: !net ? 'tone-ink' : net > 0 ? 'tone-good' : 'tone-bad',
+        text: signed(net),
         x: width,
         y,
         align: 'end',
@@ -203,6 +276,13 @@ class Painter {
     context.font = `${isHeading ? 700 : 500} ${size}px ${this.#style(isHeading ? '--serif' : '--sans', tone)}`;
     context.textAlign = align === 'middle' ? 'center' : align;
     context.fillText(text, x, y, room);
+  }
+
+  /** Draws a player's avatar around a centre. @param {import('../ui/avatar.js').Person} person @param {number} x @param {number} y @param {number} radius */
+  face(person, x, y, radius) {
+    const arc = `a${radius} ${radius} 0 0 0`;
+    this.fill(colourOf(person), `M${x - radius} ${y}${arc} ${2 * radius} 0${arc} ${-2 * radius} 0`);
+    this.text({ tone: 'tone-ground', text: initialOf(person), x, y, align: 'middle', size: 1.1 * radius });
   }
 
   /** Draws a heading and a chart, and moves the origin to the top of the chart. @param {string} title @param {import('./charts.js').Shape[]} shapes */

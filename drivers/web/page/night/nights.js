@@ -68,7 +68,11 @@ export class Nights {
     game.addEventListener('change', () => this.#onChange());
     game.night.addEventListener('change', () => this.#record && this.#changed(this.#record));
     // The game reads no scene while it is offline.
-    node.addEventListener('change', () => this.#record?.stoppedAt && this.#draw());
+    let wasOnline = node.condition.online;
+    node.addEventListener('change', () => {
+      if (this.#record?.stoppedAt || node.condition.online !== wasOnline) this.#draw();
+      wasOnline = node.condition.online;
+    });
     document.addEventListener('visibilitychange', () => this.#draw());
     node.addEventListener(
       'event',
@@ -259,7 +263,16 @@ export class Nights {
       record.addBettors(previous.bettors ?? []);
     }
     const isLoading = !isMissed && this.#filled !== this.#fillKey(record);
-    this.#closing.show(summaryOf(record, { own: node.key.peer, name: node.condition.name, isLoading, isMissed }));
+    const { name, online: isOnline } = node.condition;
+    const summary = summaryOf(record, {
+      own: node.key.peer,
+      name,
+      isLoading,
+      isOnline,
+      isMissed,
+      wins: night.terms?.wins,
+    });
+    this.#closing.show(summary);
     if (this.#hasEnded && !record.isSeen && !document.hidden) {
       record.isSeen = true;
       record.store();

@@ -8,6 +8,7 @@
 import { chips, listNames, say, signed } from '../text/format.js';
 import { words } from '../text/closing.js';
 import { counted } from '../text/social.js';
+import { describeAward } from './awards.js';
 import { figuresOf } from './figures.js';
 import { ranking } from './ranking.js';
 import { progressOf } from './rules.js';
@@ -25,6 +26,9 @@ import { checkOf } from './verdict.js';
  * @property {number[]} rollOff The totals that they threw to break a tie.
  * @property {number | null} score
  * @property {number | null} missed
+ * @property {import('./awards.js').Award | null} award
+ * @property {{start: number, won: number, lost: number, missed: number} | null} totals The parts of the score.
+ * @property {number} wins The tournaments that they have won in this game, according to the host.
  * @property {number} brought
  * @property {number} received
  * @property {number} net
@@ -37,11 +41,17 @@ import { checkOf } from './verdict.js';
 
 /**
  * @param {import('./record.js').NightRecord} record
- * @param {{own: string, name: string, isLoading: boolean, isMissed?: boolean}} page The player's key, the network's
- *   name, whether more rolls may be available, and whether the next night has started.
+ * @param {object} page
+ * @param {string} page.own The player's key.
+ * @param {string} page.name The network's name.
+ * @param {boolean} page.isLoading Whether more rolls may be available.
+ * @param {boolean} [page.isOnline]
+ * @param {boolean} [page.isMissed] Whether the next night has started.
+ * @param {Record<string, number>} [page.wins] By key.
  */
-export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
-  const { night, log, members, host } = record;
+export function summaryOf(record, { own, name, isLoading, isOnline = false, isMissed = false, wins = {} }) {
+  const { night, log, members, host, report, story } = record;
+  const awards = new Map(story?.awards.map((award) => [award.key, describeAward(award)]));
   const nameOf = (/** @type {string} */ key) => members.get(key)?.name ?? `player ${key.slice(0, 6)}`;
   /** @param {'tonight' | 'overall'} period @returns {Row[]} */
   const rowsOf = (period) =>
@@ -70,6 +80,9 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
         rollOff,
         score,
         missed,
+        award: awards.get(key) ?? null,
+        totals: story?.totals[key] ?? null,
+        wins: wins[key] ?? 0,
         brought,
         received,
         net,
@@ -85,8 +98,9 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
   /** @type {'final' | 'missed' | 'stopped'} */
   const kind = night.is_open ? 'stopped' : isMissed ? 'missed' : 'final';
   const isComplete = log.explains(night.tonight) && (log.size > 0 || !isLoading);
+  // The figures are about chips, which are not a tournament's score.
   const figures =
-    isComplete && log.size > 0
+    !isScored && isComplete && log.size > 0
       ? figuresOf(
           log.entries,
           rows.map(({ key }) => key),
@@ -94,6 +108,7 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
       : null;
   /** @type {'complete' | 'loading' | 'missing'} */
   const state = isComplete ? 'complete' : isLoading ? 'loading' : 'missing';
+  const isChecking = isOnline && !report?.is_computed && (Boolean(report?.wanted_roll) || state === 'loading');
   const date = new Date(night.started_ms - record.leadMs).toLocaleDateString('en-GB', {
     day: 'numeric',
     month: 'long',
@@ -105,14 +120,15 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
     name: record.name || name,
     subject: say(words.subject, { n: night.night, date }),
     kind,
-    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record) : verdictOf(rows)),
+    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record, isChecking) : verdictOf(rows)),
     isScored,
+    isFinale: isScored && !night.is_open,
     check: checkOf(record, nameOf),
     hasProof: Boolean(record.report?.has_proof),
     startedMs: night.started_ms,
     rows,
     // The first night's table is the season's too.
-    season: night.night > 1 ? rowsOf('overall').filter(({ place }) => place !== null) : [],
+    season: night.night > 1 && !isScored ? rowsOf('overall').filter(({ place }) => place !== null) : [],
     others: night.tonight.others_net,
     bank: night.tonight.bank_net,
     state,
@@ -134,9 +150,14 @@ function interimOf(rows) {
   return { winners: /** @type {Row[]} */ ([]), title: stopped.title, detail };
 }
 
-/** Names a tournament's winners, if the page has its last scores. @param {Row[]} rows @param {import('./record.js').NightRecord} record */
-function championsOf(rows, { tournament, hasFinalScores }) {
+/**
+ * Names a tournament's winners, if the page has its last scores, and has checked them as far as it can.
+ *
+ * @param {Row[]} rows @param {import('./record.js').NightRecord} record @param {boolean} isChecking
+ */
+function championsOf(rows, { tournament, hasFinalScores }, isChecking) {
   const { verdict } = words;
+  if (isChecking) return { winners: [], title: verdict.over, detail: verdict.checking };
   if (tournament && progressOf(tournament).left && !hasFinalScores)
     return { winners: [], title: verdict.over, detail: verdict.stale };
   const winners = rows.filter(({ place }) => place === 1);
@@ -204,8 +225,12 @@ function recordsOf({ rolls, longestHand: hand, biggestWin: win, dice }, nameOf) 
       label: records.win,
       value: win.net,
       text: signed(win.net),
-      key: win.player,
-      note: nameOf(win.player),
+      key: win.players.join(' '),
+      note: listNames(
+        win.players.map((key) => ({ name: nameOf(key) })),
+        'conjunction',
+        Infinity,
+      ),
     },
     sevens && {
       id: 'sevens',

@@ -1,26 +1,32 @@
 // @ts-check
 /**
- * The closing screen's tables: the night's standings, and the season's.
+ * The closing screen's tables: a night's standings or a tournament's scores, and the season's standings.
  *
  * @module
  */
 
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/closing.js';
-import { noteOf, words as social } from '../text/social.js';
+import { counted, noteOf, words as social } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
+import { crown } from '../ui/crown.js';
 import { h } from '../ui/dom.js';
+import { emblemOf } from './awards.js';
 import { MAX_LINES } from './charts.js';
+import { listOf, verdictOf } from './verdict.js';
 
+/** @typedef {import('../ui/dom.js').Child} Child */
 /** @typedef {import('./summary.js').Row} Row */
 /** @typedef {import('./summary.js').Summary} Summary */
 
 const text = social.standings;
 /** An amount that would crowd out the names. */
 const LONG = 1_000_000;
+/** The most players of a tournament that a TV lists. */
+export const MAX_SCORES = 16;
 
 /** @param {Summary} summary */
-export function standingsOf({ kind, rows, others, bank, winners, isScored }) {
+export function standingsOf({ kind, rows, others, bank, winners }) {
   if (!rows.length) return [];
   // Balances are fetched only at a closed table.
   const hasChips = kind === 'final' || rows.some((row) => row.chips !== null);
@@ -31,7 +37,8 @@ export function standingsOf({ kind, rows, others, bank, winners, isScored }) {
     playerRow(
       row,
       { 'data-chips': row.chips, 'data-bought-in': row.boughtIn, 'data-winner': winners.includes(row) },
-      ...(isScored ? scoreCells(row) : chipCells(row, hasChips)),
+      [],
+      ...chipCells(row, hasChips),
     ),
   );
   return [
@@ -39,19 +46,53 @@ export function standingsOf({ kind, rows, others, bank, winners, isScored }) {
       'table',
       {},
       h('caption', { class: 'heard' }, kind === 'stopped' ? words.stopped.standings : words.standings),
-      headOf(isScored ? [text.missed, text.net, text.score] : [...heads, text.net]),
+      headOf([...heads, text.net]),
       h('tbody', {}, ...players),
-      isAdjusted(rows) && h('tfoot', {}, h('tr', {}, h('td', { id: 'closing-adjusted', colspan: 5 }, words.adjusted))),
-      !isScored &&
-        h(
-          'tfoot',
-          {},
-          others !== 0 && rest('closing-others', text.others, others),
-          rest('closing-bank', text.bank, bank),
-        ),
+      h(
+        'tfoot',
+        {},
+        others !== 0 && rest('closing-others', text.others, others),
+        rest('closing-bank', text.bank, bank),
+      ),
     ),
     unlisted(rows),
   ];
+}
+
+/** A tournament's places and scores, with everybody's wins and award. @param {Summary} summary */
+export function scoresOf({ kind, rows, winners }) {
+  const players = rows.map((row) =>
+    playerRow(
+      row,
+      { 'data-winner': winners.includes(row), 'data-wins': row.wins, 'data-award': row.award?.type },
+      honoursOf(row),
+      h('td', { class: 'net' }, row.score === null ? '–' : chips(row.score)),
+    ),
+  );
+  return [
+    h(
+      'table',
+      {},
+      h('caption', { class: 'heard' }, kind === 'stopped' ? words.stopped.standings : words.standings),
+      headOf([text.score]),
+      h('tbody', {}, ...players),
+    ),
+    unlisted(rows, kind === 'stopped' ? MAX_LINES : MAX_SCORES),
+  ];
+}
+
+/** Puts an alarm before a tournament's scores, and any other verdict after them. @param {Summary} summary @param {Child[]} scores */
+export function checked({ check }, scores) {
+  if (!check) return scores;
+  const claims =
+    check.claims.length > 0 &&
+    h(
+      'div',
+      { id: 'closing-claims', class: 'score-check quiet' },
+      h('p', {}, words.check.claims),
+      listOf(check.claims),
+    );
+  return check.alarms.length ? [verdictOf(check), ...scores, claims] : [...scores, verdictOf(check), claims];
 }
 
 /** @param {Summary} summary */
@@ -63,7 +104,7 @@ export function seasonOf({ night, season }) {
       {},
       h('caption', {}, say(words.season, { n: night })),
       headOf([text.net]),
-      h('tbody', {}, ...season.map((row) => playerRow(row, {}, netCell(row.net)))),
+      h('tbody', {}, ...season.map((row) => playerRow(row, {}, [], netCell(row.net)))),
     ),
     unlisted(season),
   ];
@@ -75,8 +116,8 @@ function headOf(columns) {
   return h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head))));
 }
 
-/** @param {Row} row @param {Record<string, unknown>} attributes @param {import('../ui/dom.js').Child[]} cells */
-function playerRow(row, attributes, ...cells) {
+/** @param {Row} row @param {Record<string, unknown>} attributes @param {Child[]} honours @param {Child[]} cells */
+function playerRow(row, attributes, honours, ...cells) {
   const { key, name, place, net, isYou, isHost, isLate } = row;
   const note = noteOf(row, place === null && !isLate ? (isHost ? words.isBank : words.noBets) : '');
   return h(
@@ -103,6 +144,7 @@ function playerRow(row, attributes, ...cells) {
           {},
           h('bdi', {}, isYou ? say(text.you, { name }) : name),
           note && h('small', { class: 'quiet' }, note),
+          ...honours,
         ),
       ),
     ),
@@ -119,19 +161,14 @@ const chipCells = ({ boughtIn, brought, chips: held, net }, hasChips) => [
 ];
 
 /** @param {Row} row */
-const scoreCells = ({ missed, net, score }) => [
-  h('td', { class: 'bought' }, missed === null ? '–' : chips(missed)),
-  h('td', { class: 'bought' }, signed(net)),
-  h('td', { class: 'net' }, score === null ? '–' : chips(score)),
+const honoursOf = ({ wins, award }) => [
+  wins > 0 && h('span', { class: 'wins' }, crown(), counted(wins, words.win)),
+  award && h('small', { class: 'honour' }, emblemOf(award), h('b', {}, award.title), ' ', h('span', {}, award.fact)),
 ];
 
 /** @param {number} net */
 const netCell = (net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
 
 /** Counts the rows that a TV leaves out. @param {Row[]} rows */
-const unlisted = ({ length }) =>
-  length > MAX_LINES && h('p', { class: 'quiet unlisted' }, say(text.more, { n: length - MAX_LINES }));
-
-/** Whether the net results and missed stakes do not explain the gaps between the scores. @param {Row[]} rows */
-const isAdjusted = (rows) =>
-  new Set(rows.flatMap(({ score, net, missed }) => (score === null ? [] : score - net + (missed ?? 0)))).size > 1;
+const unlisted = ({ length }, listed = MAX_LINES) =>
+  length > listed && h('p', { class: 'quiet unlisted' }, say(text.more, { n: length - listed }));

@@ -10,7 +10,7 @@ import { ranking } from '../night/ranking.js';
 import { describeTerms } from '../night/terms.js';
 import { checkOf, verdictOf } from '../night/verdict.js';
 import { chips, say, signed } from '../text/format.js';
-import { noteOf, trouble, words } from '../text/social.js';
+import { counted, noteOf, trouble, words } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { h, put, redraw, tell } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
@@ -140,7 +140,9 @@ export class Standings {
     this.#terms.hidden = !this.#terms.textContent;
     const record = view && night.recordOf(view.table);
     const shown = [view === null, view, people, record?.bettors, record?.contest, record?.report, night.terms?.offline];
-    redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
+    redraw(this.#content, [shown, this.#period, night.terms?.wins], () =>
+      view ? this.#table(view, this.#period, false) : missing(),
+    );
     if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
   }
 
@@ -162,7 +164,9 @@ export class Standings {
       const isPrivate = isBoard && row.player.peer === view.host.peer;
       const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
       const putIn = isBoard || tournament ? 0 : row.bought_in + row.brought;
+      const wins = period === 'overall' ? night.terms?.wins?.[person.key] : 0;
       const notes = [
+        wins && say(text.won, { tournaments: counted(wins, 'tournament') }),
         putIn && say(row.brought ? text.putIn : text.boughtIn, { n: chips(putIn) }),
         !isBoard && night.isOffline(person.key) && text.offline,
       ];

@@ -62,6 +62,7 @@ export const words = {
     you: '{name} (you)',
     boughtIn: 'Bought in for {n}',
     putIn: 'Put in {n}',
+    won: 'Won {tournaments}',
     score: 'Score',
     banned: 'banned: no place',
     rollOff: 'roll-off: {totals}',
