@@ -169,7 +169,7 @@ test('the figures of a night', async () => {
     rolls: 6,
     // Passing the dice does not end a hand.
     longestHand: { shooter: 'b', rolls: 4 },
-    biggestWin: { player: 'b', net: 30 },
+    biggestWin: { players: ['b', 'a'], net: 30 },
     series: new Map([
       ['a', [0, 10, -10, -10, -10, -10, 20]],
       ['b', [0, -5, -5, -5, 25, 25, 25]],

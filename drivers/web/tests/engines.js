@@ -252,7 +252,7 @@ async function checkClosing() {
     assert.equal(tonight.players.find(({ player }) => player.peer === key)?.missed, missed, `${name}’s missed stakes`);
   const expected = tonight.players
     .filter(({ player }) => phones.some(({ key }) => key === player.peer))
-    .map(({ place, player, missed, net, score }) => [place ?? '–', player.called, missed, net, score].join(' '))
+    .map(({ place, player, score }) => [place ?? '–', player.called, score].join(' '))
     .sort();
   assert.equal(expected.length, phones.length);
   for (const tab of tabs()) {
@@ -313,7 +313,7 @@ test('three engines and a TV play a tournament through absences and a restart of
   }
 
   await until('the close', () => false);
-  t.diagnostic(`on all pages (place, name, missed, net, score): ${(await checkClosing()).join('; ')}`);
+  t.diagnostic(`on all pages (place, name, score): ${(await checkClosing()).join('; ')}`);
   await stepsOf(tv).shows('#closing[data-rolls]');
   const rolls = await tv.evaluate(() => document.getElementById('closing')?.dataset.rolls);
   for (const { tab, way, taps } of phones)

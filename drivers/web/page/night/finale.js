@@ -71,11 +71,11 @@ export class Finale {
     this.results.style.setProperty('--players', String(Math.min(rows.length, MAX_SCORES + 1)));
     mark(this.results, { 'data-crowded': rows.length > MAX_SCORES / 2 });
     mark(this.stage, { 'data-empty': !steps.length });
-    if (!steps.length) return this.#reveal.finish();
+    // An alarm must not wait for a show.
+    if (!steps.length || check?.alarms.length) return this.#reveal.finish();
     if (this.#revealed === startedMs) return;
     this.#revealed = startedMs;
-    // An alarm must not wait for a show.
-    this.#reveal.start(check?.alarms.length ? [] : steps.map(({ place }) => place));
+    this.#reveal.start(steps.map(({ place }) => place));
   }
 
   hide() {

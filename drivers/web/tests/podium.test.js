@@ -1,0 +1,286 @@
+// @ts-check
+/** A tournament's lobby and ending, on saved responses. `rematch.test.js` plays one with a real host. */
+
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { press } from './people.js';
+import { keyOf, scene, tournament, withNight } from './scenes.js';
+import { SIZES, Screens, audit, drawn, show } from './screens.js';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const SHOTS = process.env.BITCRAPS_SHOTS;
+const size = SIZES.small;
+const TV = { width: 1920, height: 1080 };
+/** The page's player is the first. The second is the bank's account. */
+const NAMES = ['Ben', 'Anna', 'Nora', 'Cleo', 'Dev', 'Wilhelmina Wolfeschlegelstein', ...'EFGHIJKLMOPQR'];
+const KEYS = NAMES.map((_, index) => keyOf(index)).filter((key) => key !== keyOf(1));
+const [BEN = '', NORA = '', CLEO = '', DEV = ''] = KEYS;
+const AWARDS = Object.entries({
+  comeback: 185,
+  big_win: 230,
+  hot_shooter: 4,
+  contrarian: 9,
+  front_runner: 7,
+  streak: 3,
+  high_roller: 150,
+  hard_luck: 80,
+  reliable: 1,
+  spectator: 0,
+});
+
+/** @type {Screens} */
+let screens;
+before(async () => void (screens = await Screens.start()));
+after(() => screens?.close());
+
+/** @param {number} count @param {Parameters<typeof scene>[1]} [options] */
+function tableOf(count, options) {
+  const table = scene('comeout', {
+    players: NAMES.slice(0, count + 1).map((name) => ({ name })),
+    shooter: 0,
+    ...options,
+  });
+  table.table.seats.splice(1, 1);
+  return table;
+}
+
+/** A tournament before and after its end. @param {number[]} figures The scores, in the order of `KEYS`. @param {{terms?: object, report?: object, isFair?: boolean}} [options] */
+function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
+  const scores = Object.fromEntries(figures.map((score, index) => [KEYS[index], score]));
+  const nets = Object.fromEntries(Object.entries(scores).map(([key, score]) => [key, score - 500]));
+  const final = { ...tournament(24, scores, 80), is_fair: isFair, has_ended: true };
+  const totalsOf = (/** @type {number} */ score) => ({ start: 500, won: score - 120, lost: 355, missed: 25 });
+  const story = {
+    round: 79,
+    changes: {},
+    events: [],
+    totals: Object.fromEntries(Object.entries(scores).map(([key, score]) => [key, totalsOf(score)])),
+    awards: Object.keys(scores).map((key, index) => {
+      const [type, value] = AWARDS[index % AWARDS.length] ?? [];
+      return { key, type, value };
+    }),
+  };
+  const open = withNight(tableOf(figures.length, { round: 79 }), { tournament: tournament(23, scores, 79) }, nets);
+  const closed = {
+    ...open,
+    night: { ...open.night, is_open: false },
+    terms: { ...open.terms, tournament: final, closed: Object.fromEntries(KEYS.map((key) => [key, 1000])), ...terms },
+    report: {
+      tournament: final,
+      is_computed: true,
+      summary: 'Final scores checked on this device, from 79 rolls.',
+      alarms: [],
+      claims: [],
+      wanted_roll: null,
+      has_proof: true,
+      story,
+      ...report,
+    },
+  };
+  for (const { night } of [open, closed]) night.started_ms = Date.UTC(2027, 0, 8, 19);
+  for (const { terms, night } of [open, closed]) terms.started_ms = night.started_ms;
+  return { open, closed };
+}
+
+/** Shows the end of a night. @param {ReturnType<typeof played>} night @param {Partial<Parameters<Screens['open']>[1]>} options @param {(page: Page) => Promise<void>} check */
+const atEnd = ({ open, closed }, options, check) =>
+  screens.open(open, { size, ...options }, async (page) => {
+    await page.locator('#goal[data-played="23"]').waitFor({ state: 'attached' });
+    await show(page, closed);
+    await page.locator('#closing[data-finale] #closing-standings', { hasText: 'Ben' }).waitFor();
+    await check(page);
+  });
+
+/** @param {Page} page */
+async function turnIntoTv(page) {
+  await page.evaluate(() => (location.hash += '&tv'));
+  await page.setViewportSize(TV);
+  await page.locator('.tv #closing-stage').waitFor();
+}
+
+/** The visible text of each element, on one line. @param {Page} page @param {string} selector */
+const read = async (page, selector) =>
+  (await page.locator(selector).allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim());
+
+/** Saves a picture, and fails on text that is cut off or too small. @param {Page} page @param {string} name */
+async function inspect(page, name) {
+  await drawn(page);
+  if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}.png`) });
+  const faults = await page.evaluate(() => {
+    const { scrollWidth, scrollHeight } = document.documentElement;
+    const isTv = document.body.matches('.tv');
+    const faults = scrollWidth > innerWidth || (isTv && scrollHeight > innerHeight) ? ['the page scrolls'] : [];
+    for (const part of document.querySelectorAll('#closing-stage, #closing-standings, #closing-own, .step'))
+      if (part.scrollHeight > part.clientHeight + 2 || part.scrollWidth > part.clientWidth + 1)
+        faults.push(`${part.id || part.className} is cut off`);
+    for (const part of document.querySelectorAll(':is(#top, #closing, #play) *')) {
+      const hasText = [...part.childNodes].some((node) => node instanceof Text && node.data.trim());
+      const isSeen = hasText && part.checkVisibility({ visibilityProperty: true }) && !part.closest('.heard');
+      if (isSeen && parseFloat(getComputedStyle(part).fontSize) < (isTv ? 22 : 12))
+        faults.push(`"${part.textContent}" is small`);
+    }
+    return faults;
+  });
+  assert.deepEqual(faults, [], name);
+}
+
+test('the ending has a podium, awards, wins, a sum and who wants a rematch', () => {
+  const terms = { wins: { [NORA]: 2, [DEV]: 1 }, holders: [NORA], rematch: [CLEO, DEV] };
+  return atEnd(played([545, 730, 410, 275], { terms }), {}, async (page) => {
+    await page.locator('#closing-wishes', { hasText: 'Cleo and Dev want a rematch' }).waitFor();
+    assert.deepEqual(await read(page, '#closing-title, #closing-podium li, #closing-own'), [
+      'Nora wins the tournament',
+      'Nora 1st 730 2 wins',
+      'Ben 2nd 545',
+      'Cleo 3rd 410',
+      'Comeback kid Climbed 185 from a low You 2nd Start 500 Won +425 Lost −355 Missed −25 Score = 545',
+    ]);
+    assert.deepEqual(await read(page, '#closing-standings tbody tr, #closing .score-check'), [
+      '1 Nora 2 wins Jackpot Won 230 on one roll 730',
+      '2 Ben (you) Comeback kid Climbed 185 from a low 545',
+      '3 Cleo Hot shooter Threw 4 winners for Pass 410',
+      '4 Dev 1 win Rebel Bet Don’t pass 9 times 275',
+      'Final scores checked on this device, from 79 rolls.',
+    ]);
+    assert.doesNotMatch(await page.locator('body').innerText(), /chips|Net|Sevens|The dice/);
+    await inspect(page, 'phone-podium');
+    const { y = Infinity, height = 0 } = (await page.locator('#closing-next').boundingBox()) ?? {};
+    assert.ok(y + height <= size.height, 'the rematch needs no scrolling');
+    await audit(page);
+
+    const [download] = await Promise.all([page.waitForEvent('download'), press(page, '#closing-picture')]);
+    assert.equal((await readFile(await download.path())).toString('latin1', 1, 4), 'PNG');
+    if (SHOTS) await download.saveAs(join(SHOTS, 'podium-saved.png'));
+    for (const name of /** @type {const} */ (['sideways', 'laptop'])) {
+      await page.setViewportSize(SIZES[name]);
+      await page.evaluate(() => scrollTo(0, 0));
+      await inspect(page, `podium-${name}`);
+    }
+    await turnIntoTv(page);
+    await page.locator('#closing-next', { hasText: 'Ask on your phone' }).waitFor();
+    assert.equal(await page.locator('#closing button:visible').count(), 0);
+    await inspect(page, 'tv-podium');
+    await audit(page);
+  });
+});
+
+for (const [name, figures, steps] of /** @type {[string, number[], string[]][]} */ ([
+  ['one player', [480], ['Ben 1st 480']],
+  ['two players', [480, 1520], ['Nora 1st 1,520', 'Ben 2nd 480']],
+  ['a shared first place', [600, 600, 300], ['Ben and Nora 1st 600', 'Cleo 3rd 300']],
+  [
+    'a crowd',
+    KEYS.map((_, index) => (index === 4 ? 900 : index > 9 ? 600 : 300 + index)),
+    ['Wilhelmina Wolfeschlegelstein 1st 900', 'J, K and 6 others 2nd 600'],
+  ],
+])) {
+  test(`the podium of ${name} fits a phone and a TV`, () =>
+    atEnd(played(figures), {}, async (page) => {
+      await page.locator('#closing-podium', { hasText: steps[0]?.split(' 1st')[0] }).waitFor();
+      assert.deepEqual(await read(page, '#closing-podium li'), steps);
+      assert.equal(await page.locator('#closing-standings [data-award] .honour').count(), figures.length);
+      // This host is too old for wishes.
+      assert.deepEqual(await read(page, '#closing-next'), ['The next night will open on this page.']);
+      await inspect(page, `podium-${figures.length}-phone`);
+      await turnIntoTv(page);
+      await inspect(page, `podium-${figures.length}-tv`);
+    }));
+}
+
+test('a roll-off gives everybody a step of their own', () =>
+  atEnd(played([680, 680, 680, 680, 680, 680, 680, 680], { isFair: true }), {}, async (page) => {
+    await page.locator('#closing-detail', { hasText: 'A roll-off broke the tie.' }).waitFor();
+    const steps = await read(page, '#closing-podium .step');
+    assert.deepEqual(
+      steps.map((step) => step.replace(/: [\d, ]+$/, '')),
+      ['1st 680 Roll-off', '2nd 680 Roll-off', '3rd 680 Roll-off'],
+    );
+    await inspect(page, 'podium-roll-off-phone');
+    await turnIntoTv(page);
+    await inspect(page, 'podium-roll-off-tv');
+  }));
+
+test('the podium is revealed from third to first, and nothing gives the winner away', () => {
+  /** Notes what can be seen whenever the reveal moves on. @param {Page} page */
+  const prepare = (page) =>
+    page.addInitScript(() => {
+      /** @type {string[]} */
+      const seen = [];
+      const note = () => {
+        const parts = document.querySelectorAll(
+          '#closing .standing, #closing-headline, #closing-own, #closing-standings',
+        );
+        const shown = [...parts].filter(
+          (part) => part.getAnimations().length || getComputedStyle(part).opacity !== '0',
+        );
+        const names = shown.map((part) => part.id.replace('closing-', '') || part.parentElement?.dataset.place).join();
+        if (parts.length && names !== seen.at(-1)) seen.push(names);
+      };
+      new MutationObserver(note).observe(document, { subtree: true, attributeFilter: ['data-reveal'] });
+      Object.assign(window, { seen });
+    });
+  return atEnd(played([545, 730, 410]), { motion: true, prepare }, async (page) => {
+    await page.locator('#closing[data-reveal="0"] #closing-podium li').first().waitFor();
+    const seen = /** @type {string[]} */ (await page.evaluate('seen'));
+    assert.deepEqual(seen.slice(seen.indexOf('')), ['', '3', '2,3', 'headline,1,2,3,own,standings']);
+  });
+});
+
+test('there is no podium until the check has ended, and an alarm is on the first screen', () => {
+  const night = played([545, 730, 410], { report: { is_computed: false, wanted_roll: 3, story: null } });
+  return atEnd(night, { motion: true }, async (page) => {
+    assert.deepEqual(await read(page, '#closing-title, #closing-detail, #closing-podium li, [data-winner]'), [
+      'The tournament is over',
+      'Checking the scores…',
+    ]);
+    const alarms = [`The host gives ${BEN} a score of 900, but the rolls give a score of 545.`];
+    await show(page, played([545, 730, 410], { report: { alarms } }).closed);
+    const alarm = page.locator('#closing .score-alarm', { hasText: 'gives Ben a score of 900' });
+    await alarm.waitFor();
+    assert.equal(await page.locator('#closing').getAttribute('data-reveal'), '0');
+    const { y = Infinity, height = 0 } = (await alarm.boundingBox()) ?? {};
+    assert.ok(y + height <= size.height, 'the alarm needs no scrolling');
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    await inspect(page, 'podium-alarm-phone');
+    await turnIntoTv(page);
+    await inspect(page, 'podium-alarm-tv');
+  });
+});
+
+test('a guest’s lobby crowns the holder in a few words, and its help teaches the tournament', () => {
+  const lobby = (/** @type {object} */ terms) =>
+    withNight(
+      tableOf(4, { round: 1, hosting: { paused: true } }),
+      { lobby: true, tournament: { ...tournament(0, {}, 1), come_outs: 4 }, ...terms },
+      Object.fromEntries(KEYS.slice(0, 4).map((key) => [key, 0])),
+    );
+  const wordsOn = (/** @type {Page} */ page) =>
+    page.evaluate(() =>
+      [...document.querySelectorAll(':is(#top, #play) :not(bdi, #where)')]
+        .filter((part) => part.checkVisibility({ visibilityProperty: true }) && !part.closest('.heard'))
+        .flatMap((part) => [...part.childNodes].filter((node) => node instanceof Text))
+        .flatMap(({ data }) => data.match(/\S+/g) ?? []),
+    );
+  return screens.open(lobby({ wins: { [NORA]: 2 }, holders: [NORA] }), { size, isNew: true }, async (page) => {
+    await page.locator('#lobby-throne:has(.crown)', { hasText: 'Nora' }).waitFor();
+    assert.deepEqual(await read(page, '#lobby-throne, #lobby-players'), ['Nora 2 wins CHAMPION', 'Ben Cleo Dev']);
+    await inspect(page, 'phone-lobby');
+    const words = await wordsOn(page);
+    assert.ok(words.length <= 15, words.join(' '));
+    assert.equal(await page.locator('#lobby-invitation').count(), 0);
+    await audit(page);
+    for (const viewport of [SIZES.sideways, SIZES.laptop, size]) {
+      await page.setViewportSize(viewport);
+      await inspect(page, `lobby-${viewport.width}`);
+    }
+    await press(page, '#lobby-rules');
+    await page.locator('#primer-sheet[open]').waitFor();
+    const [help = ''] = await read(page, '#primer-sheet');
+    assert.match(help, /10, then 25, then 50\. A round has 4 come-outs\..*Don’t pass.*Cautious.*Bold.*Contrary/);
+    assert.doesNotMatch(help, /Ready|chip/);
+    await inspect(page, 'lobby-help');
+  });
+});
