@@ -229,7 +229,7 @@ async function closingOn(page) {
       bank: number(document.querySelector('#closing-bank .net')),
       hand: { shooter: data('closing-hand').player, rolls: number(document.querySelector('#closing-hand b')) },
       win: number(document.querySelector('#closing-win b')) || 0,
-      winner: data('closing-win').player,
+      winners: data('closing-win').player?.split(' ').sort() ?? [],
       dice: rows('closing-dice').map(({ cells }) => number(cells[1])),
       series: Object.fromEntries(
         rows('closing-series').map(({ cells, dataset }) => [dataset.player, [...cells].slice(1).map(number)]),
@@ -255,8 +255,9 @@ async function checkClosing(number) {
   const hands = ends.map((end, index) => ({ shooter: rolls[end]?.shooter, rolls: end - (ends[index - 1] ?? -1) }));
   const longest = Math.max(...hands.map((hand) => hand.rolls));
   const win = Math.max(0, ...rolls.flatMap(({ nets }) => [...nets.values()]));
-  const best = rolls.find(({ nets }) => [...nets.values()].includes(win));
-  const winners = win > 0 ? players.map(({ key }) => key).filter((key) => best?.nets.get(key) === win) : [undefined];
+  const winners = players
+    .map(({ key }) => key)
+    .filter((key) => win > 0 && rolls.some(({ nets }) => nets.get(key) === win));
   const series = players.map(({ key }) => {
     const sums = rolls.map((_, last) =>
       rolls.slice(0, last + 1).reduce((sum, { nets }) => sum + (nets.get(key) ?? 0), 0),
@@ -276,7 +277,7 @@ async function checkClosing(number) {
     bank: tonight.bank_net,
     hand: hands.find((hand) => hand.rolls === longest),
     win,
-    winner: winners.find((key) => key === shown[0]?.winner) ?? winners[0],
+    winners: winners.sort(),
     dice: Array.from({ length: 11 }, (_, index) => rolls.filter(({ dice }) => dice[0] + dice[1] === index + 2).length),
     series: Object.fromEntries(series),
   };

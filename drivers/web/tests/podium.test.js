@@ -44,6 +44,7 @@ function tableOf(count, options) {
     ...options,
   });
   table.table.seats.splice(1, 1);
+  table.status.name = table.table.name;
   return table;
 }
 
@@ -80,8 +81,8 @@ function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
       ...report,
     },
   };
-  for (const { night } of [open, closed]) night.started_ms = Date.UTC(2027, 0, 8, 19);
-  for (const { terms, night } of [open, closed]) terms.started_ms = night.started_ms;
+  for (const part of [open.night, open.terms, closed.night, closed.terms])
+    Object.assign(part, { night: 3, started_ms: Date.UTC(2027, 0, 8, 19) });
   return { open, closed };
 }
 
@@ -96,9 +97,15 @@ const atEnd = ({ open, closed }, options, check) =>
 
 /** @param {Page} page */
 async function turnIntoTv(page) {
-  await page.evaluate(() => (location.hash += '&tv'));
+  await page.evaluate(() => {
+    const { answers } = /** @type {any} */ (window).node;
+    // A TV has a key of its own.
+    answers.status.peer = 'f'.repeat(64);
+    location.hash += '&tv';
+  });
   await page.setViewportSize(TV);
-  await page.locator('.tv #closing-stage').waitFor();
+  await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')));
+  await page.locator('.tv #closing-standings', { hasNotText: '(you)' }).waitFor();
 }
 
 /** The visible text of each element, on one line. @param {Page} page @param {string} selector */
@@ -113,7 +120,7 @@ async function inspect(page, name) {
     const { scrollWidth, scrollHeight } = document.documentElement;
     const isTv = document.body.matches('.tv');
     const faults = scrollWidth > innerWidth || (isTv && scrollHeight > innerHeight) ? ['the page scrolls'] : [];
-    for (const part of document.querySelectorAll('#closing-stage, #closing-standings, #closing-own, .step'))
+    for (const part of document.querySelectorAll('#closing-stage, #closing-standings, #closing-own, .step, .honour'))
       if (part.scrollHeight > part.clientHeight + 2 || part.scrollWidth > part.clientWidth + 1)
         faults.push(`${part.id || part.className} is cut off`);
     for (const part of document.querySelectorAll(':is(#top, #closing, #play) *')) {
@@ -169,6 +176,7 @@ test('the ending has a podium, awards, wins, a sum and who wants a rematch', () 
 
 for (const [name, figures, steps] of /** @type {[string, number[], string[]][]} */ ([
   ['one player', [480], ['Ben 1st 480']],
+  ['six players', [6, 5, 4, 3, 2, 1], ['Ben 1st 6', 'Nora 2nd 5', 'Cleo 3rd 4']],
   ['two players', [480, 1520], ['Nora 1st 1,520', 'Ben 2nd 480']],
   ['a shared first place', [600, 600, 300], ['Ben and Nora 1st 600', 'Cleo 3rd 300']],
   [
@@ -225,7 +233,7 @@ test('the podium is revealed from third to first, and nothing gives the winner a
   return atEnd(played([545, 730, 410]), { motion: true, prepare }, async (page) => {
     await page.locator('#closing[data-reveal="0"] #closing-podium li').first().waitFor();
     const seen = /** @type {string[]} */ (await page.evaluate('seen'));
-    assert.deepEqual(seen.slice(seen.indexOf('')), ['', '3', '2,3', 'headline,1,2,3,own,standings']);
+    assert.deepEqual(seen.slice(Math.max(0, seen.indexOf(''))), ['', '3', '2,3', 'headline,1,2,3,own,standings']);
   });
 });
 
@@ -266,7 +274,10 @@ test('a guest’s lobby crowns the holder in a few words, and its help teaches t
     );
   return screens.open(lobby({ wins: { [NORA]: 2 }, holders: [NORA] }), { size, isNew: true }, async (page) => {
     await page.locator('#lobby-throne:has(.crown)', { hasText: 'Nora' }).waitFor();
-    assert.deepEqual(await read(page, '#lobby-throne, #lobby-players'), ['Nora 2 wins CHAMPION', 'Ben Cleo Dev']);
+    assert.deepEqual(await read(page, '#lobby-throne, #lobby-players'), [
+      'Nora 2 wins Reigning champion',
+      'Ben Cleo Dev',
+    ]);
     await inspect(page, 'phone-lobby');
     const words = await wordsOn(page);
     assert.ok(words.length <= 15, words.join(' '));

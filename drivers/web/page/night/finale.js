@@ -19,6 +19,8 @@ import { MAX_SCORES, checked, scoresOf } from './tables.js';
 /** @typedef {import('./summary.js').Summary} Summary */
 
 const CONFETTI = 24;
+/** A TV has room for the facts of this many awards. */
+const MAX_FACTS = 6;
 /** A longer headline gets a smaller font. */
 const LONG_TITLE = 32;
 
@@ -69,8 +71,9 @@ export class Finale {
     redraw(this.own, own ?? null, () => (own ? ownResultOf(own) : []));
     redraw(this.results, [rows, check, steps.length], () => checked(summary, scoresOf(summary)));
     this.results.style.setProperty('--players', String(Math.min(rows.length, MAX_SCORES + 1)));
-    mark(this.results, { 'data-crowded': rows.length > MAX_SCORES / 2 });
+    mark(this.results, { 'data-crowded': rows.length > MAX_FACTS });
     mark(this.stage, { 'data-empty': !steps.length });
+    if (!steps.length) this.#revealed = 0;
     // An alarm must not wait for a show.
     if (!steps.length || check?.alarms.length) return this.#reveal.finish();
     if (this.#revealed === startedMs) return;

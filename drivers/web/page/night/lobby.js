@@ -29,7 +29,8 @@ const text = {
   offline: 'offline',
   toTournament: 'Make it a tournament',
   goal: 'Top score wins',
-  holders: ['Champion', 'Champions'],
+  soon: 'Starting soon',
+  holders: ['Reigning champion', 'Reigning champions'],
 };
 /** The most holders on the throne. Further ones are listed with the other players. */
 const MAX_HOLDERS = 3;
@@ -75,7 +76,7 @@ export class LobbyView {
     const [isTournament, isHost] = [night.tournament !== null, hostLink.state !== null];
     mark(this.#element, { 'data-host': isHost, 'data-tournament': isTournament });
     this.#offer.hidden = hostLink.state?.night?.tournament !== null;
-    tell(this.#title, isTournament ? text.goal : text.terms);
+    tell(this.#title, isTournament ? text.soon : text.terms);
     const terms = isTournament ? [] : describeTerms(night.terms);
     redraw(this.#terms, terms, () => terms.map((term) => h('li', {}, term)));
     this.#drawPeople(isTournament);
@@ -106,7 +107,7 @@ export class LobbyView {
     tell(this.#count, say(text.count, { n: players.filter(({ isOffline }) => !isOffline).length }));
     this.#count.classList.toggle('heard', isTournament);
     redraw(this.#throne, [isTournament, holders], () =>
-      holders.length ? throneOf(holders) : [isTournament && pair([5, 4], 'red')],
+      holders.length ? throneOf(holders) : isTournament ? [pair([5, 4], 'red'), h('p', {}, text.goal)] : [],
     );
     redraw(this.#players, [others, crowned], () =>
       others.map((player) => h('li', {}, ...labelOf(player, crowned.includes(player.key)))),
