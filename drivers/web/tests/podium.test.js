@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { press } from './people.js';
 import { keyOf, scene, tournament, withNight } from './scenes.js';
 import { SIZES, Screens, audit, drawn, show } from './screens.js';
+import { visibleWords } from './tournament.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -265,13 +266,6 @@ test('a guest’s lobby crowns the holder in a few words, and its help teaches t
       { lobby: true, tournament: { ...tournament(0, {}, 1), come_outs: 4 }, ...terms },
       Object.fromEntries(KEYS.slice(0, 4).map((key) => [key, 0])),
     );
-  const wordsOn = (/** @type {Page} */ page) =>
-    page.evaluate(() =>
-      [...document.querySelectorAll(':is(#top, #play) :not(bdi, #where)')]
-        .filter((part) => part.checkVisibility({ visibilityProperty: true }) && !part.closest('.heard'))
-        .flatMap((part) => [...part.childNodes].filter((node) => node instanceof Text))
-        .flatMap(({ data }) => data.match(/\S+/g) ?? []),
-    );
   return screens.open(lobby({ wins: { [NORA]: 2 }, holders: [NORA] }), { size, isNew: true }, async (page) => {
     await page.locator('#lobby-throne:has(.crown)', { hasText: 'Nora' }).waitFor();
     assert.deepEqual(await read(page, '#lobby-throne, #lobby-players'), [
@@ -279,7 +273,7 @@ test('a guest’s lobby crowns the holder in a few words, and its help teaches t
       'Ben Cleo Dev',
     ]);
     await inspect(page, 'phone-lobby');
-    const words = await wordsOn(page);
+    const words = (await page.evaluate(visibleWords)).filter((word) => ![...NAMES, 'Kitchen'].includes(word));
     assert.ok(words.length <= 15, words.join(' '));
     assert.equal(await page.locator('#lobby-invitation').count(), 0);
     await audit(page);
