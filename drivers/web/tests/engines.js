@@ -3,13 +3,14 @@
  * One tournament with a phone in each of Chromium, Firefox and WebKitGTK, and a TV, for `.ci/long`. Phones are closed and
  * frozen, and the host restarts. It needs Linux and a display: `xvfb-run -a node --test tests/engines.js`.
  *
- * `BITCRAPS_COME_OUTS` sets the length of a round, from 2. `BITCRAPS_SHOTS` names a folder for screenshots.
+ * It plays the README's tournament, unless `BITCRAPS_COME_OUTS` sets another length of a round, from 2.
+ * `BITCRAPS_SHOTS` names a folder for screenshots.
  *
  * Each absence has a come-out to itself, and no come-out is rolled before the test taps a stake, so any dice will do.
  */
 
 import assert from 'node:assert/strict';
-import { mkdtemp } from 'node:fs/promises';
+import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -20,17 +21,24 @@ import { stepsOf, uncoveredCentre } from './one-player.js';
 import { PATIENCE } from './people.js';
 import { SIZES } from './screens.js';
 import { BLANK, chromiumTab, firefoxTab, webkitTab } from './tabs.js';
+import { visibleWords } from './tournament.js';
 
 /** @typedef {import('./tabs.js').Tab} Tab */
 /** @typedef {import('../types.js').TableView} Table */
 /** @typedef {{how: 'closed' | 'frozen', hasDice: boolean, needsPoint?: boolean}} Absence */
 
-const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? 2);
+const README = await readFile(new URL('../../../README.md', import.meta.url), 'utf8');
+const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? /--tournament=(\d+) --fair/.exec(README)?.[1]);
 const ROUNDS = 3;
 const MAX_DELAY_MS = 15_000;
 const POLL_MS = 400;
 /** The time for which a player waits for the effect of a tap. */
 const TAP_INTERVAL_MS = 2000;
+/** The time from the offer of Roll to the tap, where rolls are timed. */
+const TAP_MS = 2000;
+/** The most words that a newcomer may have to read in the lobby and before the first bet. */
+const MAX_WORDS = 40;
+const ROLL = '#go[data-action="roll"][aria-disabled="false"]';
 /** By come-out. The first depends on the dice, because it leaves a bet behind that cannot come down. @type {Absence[]} */
 const ABSENCES = [
   { how: 'frozen', hasDice: true, needsPoint: true },
@@ -50,6 +58,8 @@ let night;
 let tv;
 /** @type {Phone[]} */
 const phones = [];
+/** The durations of the undisturbed rolls that decided nothing. @type {number[]} */
+const idleRollsMs = [];
 
 /** A player who taps only their way to bet, and Roll. */
 class Phone {
@@ -86,12 +96,37 @@ class Phone {
   /** Taps a button if the page offers it. @param {'stake' | 'roll'} button */
   async tap(button) {
     if (performance.now() < this.#tappedAt + TAP_INTERVAL_MS) return;
-    const selector = button === 'stake' ? `#way-${this.way}` : '#go[data-action="roll"]';
-    const point = await this.tab.evaluate(uncoveredCentre, `${selector}:not([aria-disabled="true"])`);
+    // A low score and the last come-out can rule a way out.
+    const stakes = [`#way-${this.way}`, '#ways button:not([hidden])'].map((way) => `${way}[aria-disabled="false"]`);
+    let point = null;
+    for (const selector of button === 'stake' ? stakes : [ROLL])
+      point ??= await this.tab.evaluate(uncoveredCentre, selector);
     if (!point) return;
     await this.tab.click(point.x, point.y);
     this.taps[button] += 1;
     this.#tappedAt = performance.now();
+  }
+
+  /** Throws until the point is decided, each time two seconds after Roll is offered, and times the rolls in the page. */
+  async shoot() {
+    const { until } = stepsOf(this.tab);
+    await this.tab.evaluate(recordRolls, ROLL);
+    for (let round = 0; ;) {
+      /** @type {{round: number, hasPoint: boolean, waitedMs: number}} */
+      const offer = await until(nextOffer, round);
+      if (!offer.hasPoint) break;
+      await sleep(Math.max(0, TAP_MS - offer.waitedMs));
+      const point = await this.tab.evaluate(uncoveredCentre, ROLL);
+      // On a busy machine, the automatic roll may have been faster.
+      if (point) await this.tab.click(point.x, point.y);
+      this.taps.roll += Number(Boolean(point));
+      round = offer.round;
+    }
+    /** @type {{shownAt: number, hasPoint: boolean}[]} */
+    const rolls = await this.tab.evaluate(() => /** @type {any} */ (window).rolls);
+    // The recording began after the first was shown.
+    for (const [index, { shownAt, hasPoint }] of rolls.entries())
+      if (index > 1 && hasPoint) idleRollsMs.push(shownAt - (rolls[index - 1]?.shownAt ?? NaN));
   }
 
   /** A frozen page gets no event, and its connection stays open. @param {Absence['how']} how */
@@ -116,6 +151,31 @@ class Phone {
   isSeated({ seats }) {
     return seats.some(({ player, leaving }) => player === this.key && !leaving);
   }
+}
+
+/** Notes when each roll's result is shown, and when Roll is offered after it. It runs in the page. @param {string} selector */
+function recordRolls(selector) {
+  const page = /** @type {any} */ (window);
+  const play = /** @type {HTMLElement} */ (document.getElementById('play'));
+  const note = () => {
+    const round = Number(play.dataset.round ?? Infinity);
+    const hasPoint = document.querySelector('#puck[data-on]') !== null && round !== Infinity;
+    if (page.rolls.at(-1)?.round !== round) page.rolls.push({ round, hasPoint, shownAt: performance.now() });
+    if (document.querySelector(selector)) page.rolls.at(-1).offeredAt ??= performance.now();
+  };
+  page.rolls = [];
+  page.recorder?.disconnect();
+  page.recorder = new MutationObserver(note);
+  page.recorder.observe(play, { subtree: true, attributeFilter: ['data-round', 'data-action', 'aria-disabled'] });
+  note();
+}
+
+/** Returns a later round in which Roll is offered, or the point is decided. It runs in the page. @param {number} after */
+function nextOffer(after) {
+  const { round, hasPoint, offeredAt } = /** @type {any} */ (window).rolls.at(-1);
+  if (document.getElementById('closing')) return { hasPoint: false };
+  const isNext = round > after && (offeredAt || !hasPoint);
+  return isNext && { round: hasPoint ? round : 0, hasPoint, waitedMs: hasPoint ? performance.now() - offeredAt : 0 };
 }
 
 /** Browsers end their spare processes at any time. @param {number} id @param {NodeJS.Signals} name */
@@ -176,13 +236,23 @@ const roll = ({ shooter }, absent) => phones.find((phone) => phone !== absent &&
 async function playComeOut(absence) {
   const staked = await placeStakes(absence);
   const isDecided = (/** @type {Table} */ { round, point }) => round > staked.round && !point;
-  const isTimeToLeave = (/** @type {Table} */ { point }) => absence && Boolean(point || !absence.needsPoint);
+  const isTimeToStop = (/** @type {Table} */ { point }) => Boolean(point || (absence && !absence.needsPoint));
   const table = await until('the rolls', async (table) => {
-    if (isDecided(table) || isTimeToLeave(table)) return true;
+    if (isDecided(table) || isTimeToStop(table)) return true;
     await roll(table);
     return false;
   });
-  if (!absence) return '';
+  if (!absence) {
+    const shooter = phones.find(({ key }) => key === table?.shooter);
+    if (table?.point && shooter) {
+      await stepsOf(shooter.tab).until(
+        (round) => Number(document.getElementById('play')?.dataset.round) >= round,
+        table.round,
+      );
+      await shooter.shoot();
+    }
+    return '';
+  }
   if (table && !isDecided(table)) return playWithout(table, absence, isDecided);
   assert.ok(absence.needsPoint, 'the dice were thrown before the phone had gone');
   return 'no absence during a point, because the come-out set none';
@@ -216,7 +286,7 @@ async function playWithout(start, absence, isDecided) {
     `${phone.tab.name} ${absence.how} ${absence.hasDice ? 'with' : 'without'} the dice${start.point ? ', point on' : ''}: ` +
     `delay ${(delayMs / 1000).toFixed(1)} s, rolls missed: ${end.round - start.round}`;
   assert.ok(delayMs <= MAX_DELAY_MS, report);
-  await stepsOf(tv).shows(`.seat[title="${phone.name}"][data-state="offline"]`);
+  await stepsOf(tv).shows(`#tv-scores [title="${phone.name}"][data-state="offline"]`);
   await stepsOf(tv).save(`absence-${start.round}`);
   if (absence.how === 'closed') await phone.tab.open(night.link);
   else phone.thaw();
@@ -226,9 +296,21 @@ async function playWithout(start, absence, isDecided) {
 /** Waits, without a tap, until every phone has a seat and offers the stake. @param {number} played */
 async function gather(played) {
   for (const tab of tabs()) await stepsOf(tab).shows(`#goal[data-played="${played}"]`);
-  for (const { tab } of phones) await stepsOf(tab).until(uncoveredCentre, '#way-bold');
+  for (const { tab } of phones) await stepsOf(tab).until(uncoveredCentre, '#ways button:not([hidden])');
   await until('everybody’s seat', (table) => phones.every((phone) => phone.isSeated(table)));
+  if (played === 0) return;
+  // A page can score a roll before the host does.
+  await until('the host’s scores', async () => (await night.command('game', 'show')).plan.tournament.played === played);
+  /** @type {import('../types.js').GameView} */
+  const { tonight } = await night.command('standings');
+  for (const { tab, key } of phones) {
+    const score = tonight.players.find(({ player }) => player.peer === key)?.score;
+    await stepsOf(tab).shows('#purse b', `^${score?.toLocaleString('en').replace('-', '−')}$`);
+  }
 }
+
+/** The words on each phone's screen. @returns {Promise<string[][]>} */
+const readPhones = () => Promise.all(phones.map(({ tab }) => tab.evaluate(visibleWords)));
 
 async function restartHost() {
   await night.stop('SIGKILL');
@@ -272,9 +354,9 @@ async function saveAll(name) {
 }
 
 before(async () => {
-  assert.ok(ROUNDS * COME_OUTS > ABSENCES.length, 'BITCRAPS_COME_OUTS must be at least 2');
+  assert.ok(ROUNDS * COME_OUTS > ABSENCES.length, 'a round needs at least 2 come-outs');
   // `Night.start` would replace the table's timers.
-  night = new Night(await mkdtemp(join(tmpdir(), 'bitcraps-engines-')), [`--tournament=${COME_OUTS}`]);
+  night = new Night(await mkdtemp(join(tmpdir(), 'bitcraps-engines-')), [`--tournament=${COME_OUTS}`, '--fair']);
   await night.run();
   tv = { ...(await chromiumTab(SIZES.laptop)), name: 'tv' };
   phones.push(new Phone('Cleo', 'cautious', await chromiumTab(SIZES.small)));
@@ -296,16 +378,25 @@ test('three engines and a TV play a tournament through absences and a restart of
     await phone.join();
     assert.ok(await phone.tab.evaluate(() => innerWidth <= 412), `${phone.tab.name} is wider than a phone`);
   }
+  for (const { tab } of phones) await stepsOf(tab).shows('#lobby-players li:nth-child(3)');
   await saveAll('lobby');
+  const inLobby = await readPhones();
   await stepsOf(tv).shows('#tv-join:has(.qr) #tv-places', '^5 of 8 places left');
   night.type('start');
   await stepsOf(tv).shows('body:not(.tv-lobby)');
+
+  await gather(0);
+  for (const [index, words] of (await readPhones()).entries()) {
+    const [name, earlier = []] = [phones[index]?.tab.name, inLobby[index]];
+    t.diagnostic(`words before the first bet in ${name}: ${earlier.length} in the lobby, then ${words.length}`);
+    assert.ok(earlier.length + words.length <= MAX_WORDS, [...earlier, ...words].join(' '));
+  }
 
   for (let played = 0; played < ROUNDS * COME_OUTS; played += 1) {
     await gather(played);
     if (played === RESTART_AFTER) await restartHost().then(() => gather(played));
     if (played > 0 && played % COME_OUTS === 0) {
-      await stepsOf(tv).shows('#tv-interval', `After round ${played / COME_OUTS}`);
+      await stepsOf(tv).shows(`#tv-show[data-round="${played / COME_OUTS + 1}"]`);
       await saveAll(`round-${played / COME_OUTS}`);
     }
     const report = await playComeOut(ABSENCES[played]);
@@ -313,6 +404,12 @@ test('three engines and a TV play a tournament through absences and a restart of
   }
 
   await until('the close', () => false);
+  const seconds = (idleRollsMs.reduce((sum, ms) => sum + ms, 0) / idleRollsMs.length / 1000).toFixed(2);
+  t.diagnostic(
+    idleRollsMs.length
+      ? `a roll that decides nothing, with a tap after 2 s and reduced motion: ${seconds} s, the mean of ${idleRollsMs.length}`
+      : 'the dice gave no undisturbed roll that decided nothing',
+  );
   t.diagnostic(`on all pages (place, name, score): ${(await checkClosing()).join('; ')}`);
   await stepsOf(tv).shows('#closing[data-rolls]');
   const rolls = await tv.evaluate(() => document.getElementById('closing')?.dataset.rolls);
