@@ -61,12 +61,7 @@ export class Controller {
 
   /** Resolves once the controller can be shown. @param {ConstructorParameters<typeof Controller>} parts */
   static async load(...parts) {
-    const url = new URL('controller.css', import.meta.url);
-    await new Promise((resolve) => {
-      const isOwn = (/** @type {Event} */ { target }) => target instanceof HTMLLinkElement && target.href === url.href;
-      document.head.addEventListener('load', (event) => isOwn(event) && resolve(null), { capture: true });
-      loadStyles(url);
-    });
+    await loadStyles(new URL('controller.css', import.meta.url));
     return new Controller(...parts);
   }
 
