@@ -51,7 +51,7 @@ import { Wagers } from './wagers.js';
 /** The interval of the timer's display. It causes no requests. */
 const TICK_MS = 250;
 /** The states of the main button in which the table waits for this player as its shooter. */
-const TURN = ['roll', 'rollEarly', 'throw', 'throwSoon', 'needsLine', 'needsBet'];
+const TURN = ['roll', 'rollEarly', 'throw', 'throwSoon', 'yourDice', 'needsLine', 'needsBet'];
 
 /** Draws the parts of the table that need no data. @returns {TableParts} */
 export function emptyTable() {
