@@ -270,6 +270,32 @@ test('nothing is shown before the dice are verified and have landed', () => {
   });
 });
 
+test('the stage shows the roll that closes the table, and hands over to the podium without a felt between them', () => {
+  const before = stage(friends([545, 620, 455, 150], LINE), { round: 80, played: 23, point: 6 });
+  const over = stage(friends([720, 645, 430, 175]), {
+    round: 81,
+    played: 24,
+    roll: [[5, 1], 'point_made', { Maya: { pass: 175 } }],
+    events: [{ type: 'lead', keys: [key('Maya')] }],
+  });
+  return screens.open(before, TV, async (page) => {
+    await page.locator('#tv-leader', { hasText: 'Ben' }).waitFor();
+    const seen = await page.evaluateHandle(() => {
+      const seen = new Set();
+      new MutationObserver(() => {
+        const parts = ['#felt', '#closing', '#tv-result b'].map((selector) => document.querySelector(selector));
+        for (const part of parts) if (part?.checkVisibility()) seen.add(part.id || part.textContent);
+      }).observe(document.body, { attributes: true, childList: true, subtree: true });
+      return seen;
+    });
+    await show(page, { ...over, night: { ...over.night, is_open: false }, rolls: { 80: over.roll } });
+    await page.locator('#closing-podium').waitFor();
+    const shown = await seen.evaluate((seen) => [...seen].filter((part) => part !== 'Rolled 3'));
+    assert.deepEqual(shown, ['Rolled 6', 'closing']);
+    assert.equal(await page.locator('#tv-scores:visible, .tv-show').count(), 0);
+  });
+});
+
 test('the dice follow the clock, however late the timers are', () =>
   screens.open(stage(friends([500, 500, 500, 500]), { round: 9, played: 1 }), { ...TV, motion: true }, async (page) => {
     const timers = await page.evaluate(async () => {
@@ -292,7 +318,7 @@ test('the dice follow the clock, however late the timers are', () =>
     assert.deepEqual(timers, [1, 4]);
   }));
 
-test('twelve long names, and two players, fit every TV', () => {
+test('twelve players with long names fit every TV', () => {
   const names = ['Alexandra Wolfeschlegelstein', 'WWWWWWWWWWWWWWWWWWWW', '<b>Hannelore</b>', 'Francesca'];
   /** @type {Entrant[]} */
   const crowd = [...names, ...Array.from({ length: 8 }, (_, index) => `bot-${index + 1}`)].map((name, index) => ({
@@ -327,19 +353,28 @@ test('twelve long names, and two players, fit every TV', () => {
       assert.deepEqual(await read(page, '#tv-leader h2'), ['Joint lead']);
       await fitsEveryTv(page, parts, [SIZES.laptop, FULL_HD]);
       await shoot(page, 'tv-tied');
-
-      await show(
-        page,
-        stage(
-          crowd.slice(0, 2).map((one) => ({ ...one, bets: {} })),
-          { round: 1, played: 0 },
-        ),
-      );
-      await page.locator('#tv-leader', { hasText: 'No leader yet' }).waitFor();
-      await fitsEveryTv(page, parts, [SIZES.laptop, FULL_HD]);
-      await shoot(page, 'tv-two');
     },
   );
+});
+
+test('the stage opens with the first stake, counts down for all but a newcomer, and explains a pause', () => {
+  const two = friends([500, 500]).slice(0, 2);
+  /** @param {import('./scenes.js').Answers} answers */
+  const late = (answers) => ({ ...answers, seat: { ...answers.seat, betting_left_ms: 9000 } });
+  /** The clock stands still, so that the countdown does not run out. @param {Page} page */
+  const prepare = (page) => page.addInitScript(() => void (performance.now = () => 0));
+  return screens.open(late(stage(two, { round: 1, played: 0 })), { ...TV, prepare }, async (page) => {
+    await announces(page, 'Place your stakes!');
+    assert.deepEqual(await read(page, '#tv-leader h2, #tv-countdown'), ['', 'No leader yet']);
+    await fitsEveryTv(page, '#tv-news, #tv-news p, #tv', [FULL_HD]);
+    await shoot(page, 'tv-two');
+    const playing = late(stage(two, { round: 2, played: 0, point: 6 }));
+    await show(page, playing);
+    await page.locator('#tv-countdown', { hasText: '9' }).waitFor();
+    await show(page, { ...playing, seat: { ...playing.seat, hosting: { ...playing.seat.hosting, paused: true } } });
+    await announces(page, 'Paused');
+    assert.deepEqual(await read(page, '#tv-countdown'), ['']);
+  });
 });
 
 test('the sound waits for a key, and a remote control turns it off', () => {

@@ -20,10 +20,12 @@ import { crownSeats, showChampions } from '../tv/champions.js';
 import { exampleHand } from '../tv/example.js';
 import { Highlights } from '../tv/highlights.js';
 import { Show } from '../tv/show.js';
+import { SOUNDS } from '../tv/sounds.js';
 import { followArrow } from '../ui/arrows.js';
 import { isBot } from '../ui/avatar.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { loadStyles } from '../ui/later.js';
+import { Arrival } from './arrival.js';
 
 /** @typedef {import('./game.js').Game} Game */
 
@@ -56,6 +58,7 @@ export class Tv {
   #example = h('div', { id: 'tv-example' });
   #champions = h('div', { id: 'tv-champions' });
   #soundNote = h('p', { id: 'tv-sound' });
+  #arrival;
   #highlights;
   #show;
   /** @type {Promise<void> | undefined} */
@@ -77,11 +80,15 @@ export class Tv {
     this.members = members;
     this.dice = dice;
     this.sound = sound;
+    this.#arrival = new Arrival(game);
     this.#highlights = new Highlights(game, dice);
     this.#show = new Show(game, dice, sound);
     byId('leave-tv').addEventListener('click', () => askForTv(false));
     document.addEventListener('keydown', (event) => this.#isOn && followArrow(event, byId('top'), 'mute'));
     for (const source of [game, members, sound]) source.addEventListener('change', () => this.#draw());
+    game.addEventListener('podium', (event) => {
+      if (this.#isOn) sound.play(/** @type {CustomEvent} */ (event).detail === 1 ? 'winner' : 'place');
+    });
     dice.addEventListener('landed', () => {
       this.#light();
       this.#draw();
@@ -94,7 +101,7 @@ export class Tv {
     // The address may have changed while the styles loaded.
     if (isOn === this.#isOn || isOn !== wantsTv()) return;
     this.#isOn = isOn;
-    for (const name of ['tv', 'tv-styled']) document.body.classList.toggle(name, isOn);
+    document.body.classList.toggle('tv', isOn);
     byId('tv').hidden = !isOn;
     if (isOn) this.sound.start();
     this.#light();
@@ -124,12 +131,19 @@ export class Tv {
   #draw() {
     const { game, sound } = this;
     const { view } = this.members;
+    // The felt must not flash before a tournament or a lobby.
+    const isUnknown = this.#isOn && game.table && (!this.#arrival.isKnown() || (game.night.isInLobby && !view));
+    document.body.classList.toggle('tv-ready', this.#isOn && !isUnknown);
     const isLobby = view !== null && this.#isGathering(view.started_ms) && this.#isOn;
     document.body.classList.toggle('tv-lobby', isLobby);
     if (isLobby) this.#drawLobby(view);
     this.#crown();
     const isPlaying = this.#isOn && !isLobby;
-    const isStaged = isPlaying && Boolean(game.scene && game.night.tournament) && !game.night.isInLobby;
+    const isTournament = Boolean(game.scene && game.night.tournament) && !game.night.isInLobby;
+    // The stage outlasts its table until the closing screen is ready, so that no empty felt comes between them.
+    const isClosing = this.#show.isOn && game.id === null && !game.node.company.ended;
+    const isStaged = isPlaying && (isTournament || isClosing);
+    sound.effects = isStaged || (this.#isOn && game.id === null) ? SOUNDS : null;
     this.#highlights.show(isPlaying && !game.night.tournament);
     this.#show.show(isStaged);
     tell(this.#soundNote, sound.isBlocked ? tv.soundBlocked : sound.isMuted ? tv.soundOff : '');

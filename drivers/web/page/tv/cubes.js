@@ -52,11 +52,7 @@ export class Cubes {
     mark(this.element, { 'data-faces': dice?.join(' '), 'data-shaking': isShaking });
     this.#cubes.forEach((cube, index) => {
       const top = dice?.[index];
-      redraw(cube, top ?? 0, () => [
-        ...facesOf(top ?? 1).map((face) => h('div', {}, top !== undefined && die(face))),
-        // Three planes fill the rounded corners.
-        ...[0, 1, 2].map(() => h('span')),
-      ]);
+      redraw(cube, top ?? 0, () => facesOf(top ?? 1).map((face) => h('div', {}, top !== undefined && die(face))));
     });
   }
 

@@ -31,8 +31,9 @@ export function faceOf(player) {
 export function frameOf({ night, rules }, scene, { tournament, story: latest }) {
   const { point = null, round: next } = scene.seat;
   const progress = progressOf(tournament);
-  const dice = scene.table.history.at(-1) ?? null;
   const roll = scene.roll?.round === next - 1 ? scene.roll : null;
+  // The history lacks a roll that has closed the table.
+  const dice = roll?.dice ?? scene.table.history.at(-1) ?? null;
   const story = latest?.round === next - 1 ? latest : null;
 
   const entrants = progress.standings.map(({ key, place }) => ({ ...night.personOf(key), place }));

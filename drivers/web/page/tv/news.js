@@ -30,7 +30,7 @@ const MAX_NAMED = 2;
 /** The number of results that fit under a title. */
 const MAX_RESULTS = 3;
 /** A longer name is shortened in a list. */
-const MAX_LETTERS = 12;
+const MAX_LETTERS = 10;
 /** The look of a call. @type {Record<string, string>} */
 const CALL_KINDS = { natural: 'pass', point_made: 'pass', craps: 'dont', seven_out: 'dont', point_set: 'point' };
 
@@ -44,7 +44,14 @@ export function whoOf(people) {
 function shortName({ name }) {
   const letters = [...name];
   // The marks keep a right-to-left name from reordering its neighbours.
-  return `\u2068${letters.length > MAX_LETTERS ? `${letters.slice(0, MAX_LETTERS - 1).join('')}…` : name}\u2069`;
+  return `\u2068${
+    letters.length > MAX_LETTERS
+      ? `${letters
+          .slice(0, MAX_LETTERS - 1)
+          .join('')
+          .trim()}…`
+      : name
+  }\u2069`;
 }
 
 /** The largest changes of the scores, winners first. @param {Player[]} players */
@@ -84,12 +91,14 @@ export function throwOf(frame) {
 }
 
 /** The latest roll's events, in the core's order. Those of one type share an announcement. @param {Frame} frame @returns {News[]} */
-export function eventsOf({ next, events, players }) {
+export function eventsOf({ next, events, players, left }) {
   /** @type {Map<'bust' | 'lead' | 'big_win' | 'big_loss' | 'missed', {keys: string[], amounts: number[]}>} */
   const groups = new Map();
   for (const event of events) {
     // `milestoneOf` has these, also for a TV that has not seen the roll.
     if (event.type === 'round' || event.type === 'last_come_out') continue;
+    // The podium announces the winner.
+    if (event.type === 'lead' && !left) continue;
     const group = groups.get(event.type) ?? { keys: [], amounts: [] };
     group.keys.push(...('keys' in event ? event.keys : [event.key]));
     if ('amount' in event) group.amounts.push(Math.abs(event.amount));

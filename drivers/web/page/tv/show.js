@@ -17,7 +17,6 @@ import { Cubes } from './cubes.js';
 import { frameOf, sumOf } from './frame.js';
 import { betOf, callOf, eventsOf, milestoneOf, pauseOf, throwOf } from './news.js';
 import { showScores } from './scores.js';
-import { SOUNDS } from './sounds.js';
 
 /** @typedef {import('./frame.js').Frame} Frame */
 
@@ -25,8 +24,6 @@ const text = words.stage;
 const THROW_MS = 1000;
 /** The interval at which announcements and the countdown advance. It causes no requests. */
 const TICK_MS = 200;
-/** A shorter pause is not shown. The host's program restarts the betting time with one. */
-const PAUSE_MS = 1500;
 /** The countdown is shown from the first number of seconds, and heard from the second. */
 const [SHOWN_SECONDS, HEARD_SECONDS] = [10, 5];
 /** The least time for which the camps show what a roll has won and lost. */
@@ -57,8 +54,6 @@ export class Show {
   #frame = null;
   /** When the dice on the table landed; `null` if they were there before the stage. @type {number | null} */
   #landedAt = null;
-  /** @type {number | null} */
-  #pausedAt = null;
   /** Each player's chips on the table before the latest roll. @type {Map<string, number>} */
   #earlier = new Map();
 
@@ -80,7 +75,7 @@ export class Show {
       h('div', { id: 'tv-footer' }, this.#status, this.#countdown),
     );
     dice.addEventListener('thrown', (event) => {
-      if (!this.#ticker) return;
+      if (!this.isOn) return;
       const { dice, duration } = /** @type {CustomEvent} */ (event).detail;
       this.#cubes.throw(dice, duration);
       this.#draw();
@@ -88,14 +83,17 @@ export class Show {
     dice.addEventListener('landed', () => (this.#landedAt = this.#frame && performance.now()));
   }
 
+  get isOn() {
+    return this.#ticker !== 0;
+  }
+
   /** Turns the stage on or off, and redraws it. @param {boolean} isOn */
   show(isOn) {
-    if (isOn !== Boolean(this.#ticker)) {
+    if (isOn !== this.isOn) {
       clearInterval(this.#ticker);
       this.#ticker = isOn ? window.setInterval(() => this.#draw(), TICK_MS) : 0;
       [this.#scores, this.#frame, this.#landedAt, this.#earlier] = [null, null, null, new Map()];
       this.#dice.tumbleMs = isOn ? THROW_MS : null;
-      this.#sound.effects = isOn ? SOUNDS : null;
       document.body.classList.toggle('tv-show', isOn);
     }
     if (isOn) this.#draw();
@@ -115,8 +113,7 @@ export class Show {
     const frame = this.#frame;
     if (!frame) return;
     const isRolling = isTumbling || game.isRolling;
-    this.#pausedAt = scene.seat.hosting?.paused ? (this.#pausedAt ?? performance.now()) : null;
-    const isPaused = this.#pausedAt !== null && performance.now() - this.#pausedAt > PAUSE_MS && frame.left > 0;
+    const isPaused = Boolean(scene.seat.hosting?.paused) && frame.left > 0;
 
     mark(this.element, { 'data-round': frame.round, 'data-last': frame.left === 1, 'data-rolling': isRolling });
     if (!isTumbling) this.#cubes.rest(isRolling ? null : frame.dice, isRolling);
@@ -129,9 +126,9 @@ export class Show {
     showSideBets(this.#sideBets, frame);
     showScores(this.#board, frame);
     this.#showResult(frame, isRolling, isLookingBack);
-    if (isRolling || isPaused) tell(this.#status, '');
-    else if (this.#pausedAt === null) tell(this.#status, publicStatusOf(game));
-    this.#showCountdown(frame, isRolling);
+    // The headline has these cases.
+    tell(this.#status, isRolling || isPaused || !frame.left ? '' : publicStatusOf(game));
+    this.#showCountdown(frame, isRolling || isPaused);
     const check = checkOf(night.record, (key) => night.personOf(key).name);
     // An alarm lies over the table.
     redraw(this.#check, check, () => [check && check.state !== 'alarm' && verdictOf(check)]);
@@ -151,13 +148,14 @@ export class Show {
   #announce(frame, isRolling, isPaused) {
     const bets = this.#newBets(frame);
     if (isRolling) return this.#announcer.show([], bets[0] ?? throwOf(frame));
+    if (isPaused) return this.#announcer.show([], pauseOf(publicStatusOf(this.#game)));
     const [call, milestone] = [callOf(frame), milestoneOf(frame)];
     const hasSeenRoll = this.#landedAt !== null;
     const [top, ...others] = hasSeenRoll ? eventsOf(frame) : [];
     const all = [hasSeenRoll || !frame.dice ? call : null, top, ...bets, ...others, milestone];
     return this.#announcer.show(
       all.flatMap((news) => news ?? []),
-      isPaused ? pauseOf(publicStatusOf(this.#game)) : (bets[0] ?? milestone ?? top ?? call),
+      bets[0] ?? milestone ?? top ?? call,
     );
   }
 
@@ -182,12 +180,12 @@ export class Show {
     redraw(this.#result, [title, meaning], () => (title ? [h('b', {}, title), ` ${meaning}`] : []));
   }
 
-  /** @param {Frame} frame @param {boolean} isRolling */
-  #showCountdown({ players, left }, isRolling) {
+  /** @param {Frame} frame @param {boolean} isStopped */
+  #showCountdown({ players, left }, isStopped) {
     const { betting, house } = this.#game;
     const seconds = betting.seconds || house.seconds;
     // The host's program extends the time for somebody who reads about the first stake.
-    const isRunning = left && !isRolling && this.#pausedAt === null && !players.some(({ isReading }) => isReading);
+    const isRunning = left && !isStopped && !players.some(({ isReading }) => isReading);
     const shown = isRunning && seconds > 0 && seconds <= SHOWN_SECONDS ? String(seconds) : '';
     if (shown && shown !== this.#countdown.textContent && seconds <= HEARD_SECONDS) this.#sound.play('tick');
     tell(this.#countdown, shown);

@@ -47,5 +47,10 @@ export const SOUNDS = {
   missed: { tones: tune([-10, -10], 0.16, 0.04), wave: 'square' },
   round: { tones: tune([19, 19, 24], 0.2, 0.16), wave: 'sine' },
   last: { clacks: drumRoll(20, 0.045, 250), tones: chord(0.9, [-17, -10, -5, -2], 0.06), wave: 'sawtooth' },
+  place: { clacks: drumRoll(5, 0.04, 300), tones: chord(0.2, [0, 7, 12], 0.1) },
+  winner: {
+    tones: [...tune([7, 12, 16, 19, 16], 0.14, 0.05), ...chord(0.72, [0, 12, 16, 19, 24], 0.035)],
+    wave: 'sawtooth',
+  },
   over: { tones: [...tune([0, 4, 7], 0.13, 0.14), ...chord(0.4, [0, 7, 12, 16], 0.1)] },
 };
