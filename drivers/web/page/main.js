@@ -11,7 +11,7 @@ import { enter } from './join/entrance.js';
 import { isGameRestored } from './join/restored.js';
 import { Game } from './table/game.js';
 import { connectChat, connectHeader, emptyHeader } from './table/header.js';
-import { later, preload } from './ui/later.js';
+import { later, loadStyles, preload } from './ui/later.js';
 import { holdEntries } from './night/hold.js';
 import { useRulesOf } from './night/rules.js';
 import { isSandbox } from './node/routes.js';
@@ -114,6 +114,7 @@ void Promise.all([game.visit(table), screen.shown]).then(() => {
 let tapped = null;
 for (const id of ['menu', 'chat', 'standings', 'verified', 'history'])
   byId(id).addEventListener('click', () => (tapped = byId(id)));
+void loadStyles(new URL('social/social.css', import.meta.url), true);
 const [{ Chat }, { Lobby }, { Menu }, { Nights }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] =
   await Promise.all([
     later(() => import('./social/chat.js')),

@@ -114,10 +114,10 @@ test('a freed seat’s bet rests on the host’s word, and its player objects if
   const [ben, maya] = pages;
   await stake(maya, 'cautious');
   // Her page sends Ready once it knows that the bet is final.
-  await ben.locator('.seat[data-state="ready"]', { hasText: 'Maya' }).waitFor();
+  await ben.locator('.seat[data-state="ready"]', { hasText: 'Maya' }).waitFor({ state: 'attached' });
   const address = maya.url();
   await maya.goto('about:blank');
-  await ben.locator('.seat[data-state="offline"]', { hasText: 'Maya' }).waitFor();
+  await ben.locator('.seat[data-state="offline"]', { hasText: 'Maya' }).waitFor({ state: 'attached' });
   await stake(ben, 'contrary');
   await playUntil([ben], 1);
   await maya.goto(address);

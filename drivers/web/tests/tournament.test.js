@@ -95,7 +95,9 @@ test('the host’s page offers a tournament, and says when the link is full', as
     host.locator('#toast', { hasText: 'All places are taken.' }).waitFor(),
   ]);
   await press(host, '#lobby-tournament');
-  await guest.locator('#lobby-terms', { hasText: /Bet the stake.*a roll-off breaks a tie/ }).waitFor();
+  await press(guest, '#night-lobby[data-tournament] #lobby-rules');
+  await guest.locator('#primer-sheet', { hasText: 'A roll-off breaks a tie.' }).waitFor();
+  await guest.keyboard.press('Escape');
   await choose(host, 'Host tools');
   await button(host, 'Make it an ordinary night').click();
   await guest.locator('#lobby-terms', { hasText: 'Win the most chips' }).waitFor();

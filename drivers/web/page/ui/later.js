@@ -65,15 +65,21 @@ export async function later(load) {
   return module;
 }
 
-/** Adds a style sheet, and retries until it has loaded. @param {URL} url @returns {Promise<unknown>} */
-export function loadStyles(url) {
+/**
+ * Adds a style sheet, and retries until it has loaded.
+ *
+ * @param {URL} url
+ * @param {boolean} [isBase] Whether it goes before the sheets of the screens, so that those override it.
+ * @returns {Promise<unknown>}
+ */
+export function loadStyles(url, isBase = false) {
   return new Promise((resolve) => {
     const link = h('link', { rel: 'stylesheet', href: url.href, onload: resolve });
     link.addEventListener('error', () => {
       link.remove();
-      setTimeout(() => resolve(loadStyles(url)), STYLES_RETRY_MS);
+      setTimeout(() => resolve(loadStyles(url, isBase)), STYLES_RETRY_MS);
     });
-    document.head.append(link);
+    document.head.insertBefore(link, isBase ? document.querySelector('link[href$="night/night.css"]') : null);
   });
 }
 
