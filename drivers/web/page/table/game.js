@@ -142,6 +142,7 @@ export class Game extends EventTarget {
   /** The round of the first scene of this visit. */
   #firstRound = 0;
   #thrownRound = 0;
+  #thrownAt = -Infinity;
   #settledRound = 0;
   /** @type {Promise<boolean> | null} */
   #sitting = null;
@@ -294,6 +295,8 @@ export class Game extends EventTarget {
     if (!hasCode(error, 'not_found') || id === null) return;
     // Without the receipt, the table just closes.
     await this.#showLastRoll(id).catch(() => {});
+    // A tournament's host closes the table right after the deciding roll.
+    if (this.night.tournament) await sleep(Math.max(0, this.#thrownAt + LAST_ROLL_MS - performance.now()));
     if (id !== this.#id) return;
     void this.visit(null);
     this.dispatchEvent(new CustomEvent('closed', { detail: id }));
@@ -375,7 +378,7 @@ export class Game extends EventTarget {
   /** @param {Throw} detail */
   #thrown(detail) {
     if (detail.round <= this.#thrownRound) return;
-    this.#thrownRound = detail.round;
+    [this.#thrownRound, this.#thrownAt] = [detail.round, performance.now()];
     this.dispatchEvent(new CustomEvent('dice', { detail }));
   }
 
