@@ -97,11 +97,11 @@ export class Tv {
 
   /** @param {boolean} isOn */
   async show(isOn) {
+    document.body.classList.toggle('tv', isOn);
     if (isOn) await (this.#prepared ??= this.#prepare());
     // The address may have changed while the styles loaded.
     if (isOn === this.#isOn || isOn !== wantsTv()) return;
     this.#isOn = isOn;
-    document.body.classList.toggle('tv', isOn);
     byId('tv').hidden = !isOn;
     if (isOn) this.sound.start();
     this.#light();
