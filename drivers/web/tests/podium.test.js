@@ -228,7 +228,11 @@ test('the podium is revealed from third to first, and nothing gives the winner a
         const names = shown.map((part) => part.id.replace('closing-', '') || part.parentElement?.dataset.place).join();
         if (parts.length && names !== seen.at(-1)) seen.push(names);
       };
-      new MutationObserver(note).observe(document, { subtree: true, attributeFilter: ['data-reveal'] });
+      new MutationObserver(note).observe(document, {
+        subtree: true,
+        childList: true,
+        attributeFilter: ['data-reveal'],
+      });
       Object.assign(window, { seen });
     });
   return atEnd(played([545, 730, 410]), { motion: true, prepare }, async (page) => {

@@ -62,7 +62,7 @@ export const words = {
   awards: /** @type {Record<string, string[]>} */ ({
     big_win: ['Jackpot', 'Won {n} on one roll'],
     comeback: ['Comeback kid', 'Climbed {n} from a low'],
-    front_runner: ['Front runner', 'Led after {n} of the come-outs', 'Led after a come-out'],
+    front_runner: ['Front runner', 'In the lead {n} times', 'In the lead once'],
     streak: ['On a roll', 'Won {n} come-outs in a row', 'Won a come-out'],
     hot_shooter: ['Hot shooter', 'Threw {n} winners for Pass', 'Threw a winner for Pass'],
     high_roller: ['High roller', 'Had {n} riding on one roll'],
