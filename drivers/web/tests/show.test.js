@@ -131,6 +131,7 @@ async function invite(page) {
   await page.addInitScript((link) => localStorage.setItem('bitcraps.link', link), short.qr_link);
 }
 
+/** @type {Record<string, number>[]} */
 const LINE = [{ pass: 25 }, { pass: 25, 'odds:pass': 25 }, { dont_pass: 25 }, { pass: 25 }];
 
 test('the TV says who leads and what has happened: in the lobby, at a roll, a big bet, a bust and the last come-out', () => {
@@ -160,7 +161,7 @@ test('the TV says who leads and what has happened: in the lobby, at a roll, a bi
     await shoot(page, 'tv-roll');
     await audit(page);
 
-    const raised = LINE.with(0, { pass: 25, 'odds:pass': 125 }).with(3, { pass: 25 });
+    const raised = LINE.with(0, { pass: 25, 'odds:pass': 125 });
     await show(
       page,
       stage(friends(scores, raised), { round: 31, played: 10, point: 6, roll: [[5, 4], 'point_stays'] }),
@@ -345,7 +346,7 @@ test('twelve players with long names fit every TV', () => {
       const tied = crowd.map((one, index) => ({
         ...one,
         score: index < 2 ? 1255 : one.score,
-        bets: index % 2 ? { pass: 50 } : { dont_pass: 50 },
+        bets: { [index % 2 ? 'pass' : 'dont_pass']: 50 },
       }));
       const events = [{ type: 'lead', keys: [keyOf(1), keyOf(2)] }];
       await show(page, stage(tied, { ...playing, round: 61, roll: [[4, 5], 'point_stays', nets], events }));
