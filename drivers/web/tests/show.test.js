@@ -369,6 +369,13 @@ test('the stage opens with the first stake, counts down for all but a newcomer, 
     assert.deepEqual(await read(page, '#tv-leader h2, #tv-countdown'), ['', 'No leader yet']);
     await fitsEveryTv(page, '#tv-news, #tv-news p, #tv', [FULL_HD]);
     await shoot(page, 'tv-two');
+    const bubble = await page.evaluate(async (author) => {
+      const { showBubble } = await import(`${location.origin}/page/social/bubbles.js`);
+      showBubble(/** @type {any} */ (window).node.company.person(author), 'Come on, dice!');
+      const [box, camp] = ['.speech', '.camp'].map((part) => document.querySelector(part)?.getBoundingClientRect());
+      return box && camp && { isOnScreen: box.left > 0 && box.bottom < innerHeight, isBelow: box.top >= camp.bottom };
+    }, key('Ben'));
+    assert.deepEqual(bubble, { isOnScreen: true, isBelow: true });
     const playing = late(stage(two, { round: 2, played: 0, point: 6 }));
     await show(page, playing);
     await page.locator('#tv-countdown', { hasText: '9' }).waitFor();
