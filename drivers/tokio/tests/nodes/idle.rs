@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::process::Command;
 use tokio::time::sleep;
@@ -17,6 +17,8 @@ use crate::night::Terminal;
 const WINDOW_SECONDS: u64 = 20;
 /// The first windows may include the ticks that follow a start, or a snapshot.
 const WINDOWS: usize = 5;
+/// The wake-ups of all threads in a second without a block. A host with two guests has about 8.
+const MAX_QUIET_RATE: f64 = 11.0;
 
 /// Returns how often each thread of a process has gone to sleep.
 fn wake_ups(process: u32) -> BTreeMap<u32, u64> {
@@ -32,24 +34,30 @@ fn wake_ups(process: u32) -> BTreeMap<u32, u64> {
 }
 
 /// Waits for a window in which the main thread, which runs the host's loops, wakes less often than
-/// a single loop that polls every second would.
+/// a single loop that polls every second would, and in which no other thread polls quickly.
 async fn falls_asleep(host: &Terminal) {
     let process = host.process.id().unwrap();
     let mut windows = Vec::new();
     while windows.len() < WINDOWS {
-        let before = wake_ups(process);
-        sleep(Duration::from_secs(WINDOW_SECONDS)).await;
-        let mut counts = wake_ups(process);
-        for (thread, count) in &mut counts {
-            *count -= before.get(thread).unwrap_or(&0);
+        let (mut of_main_thread, mut rates) = (0, Vec::new());
+        for _ in 0..WINDOW_SECONDS {
+            let (started, before) = (Instant::now(), wake_ups(process));
+            sleep(Duration::from_secs(1)).await;
+            let mut counts = wake_ups(process);
+            for (thread, count) in &mut counts {
+                *count -= before.get(thread).unwrap_or(&0);
+            }
+            of_main_thread += counts[&process];
+            rates.push(counts.values().sum::<u64>() as f64 / started.elapsed().as_secs_f64());
         }
-        let total: u64 = counts.values().sum();
-        if counts[&process] < WINDOW_SECONDS && total <= 16 * WINDOW_SECONDS {
+        // A block costs more wake-ups on a busy disk or CPU. Polling shows in the seconds between.
+        rates.sort_by(f64::total_cmp);
+        if of_main_thread < WINDOW_SECONDS && rates[rates.len() / 4] <= MAX_QUIET_RATE {
             return;
         }
-        windows.push(counts);
+        windows.push((of_main_thread, rates));
     }
-    panic!("the host stays awake; wake-ups by thread: {windows:?}");
+    panic!("the host stays awake; wake-ups of its main thread, and per second: {windows:.0?}");
 }
 
 /// Waits for `text`, for a time that grows only on a busy machine.
