@@ -77,6 +77,9 @@
  * @property {Contest['received']} [received]
  * @property {Tournament | null} [tournament] Releases up to 0.6.0 leave out this and `offline`.
  * @property {string[]} [offline] The players who have lost their connection to the host, by key or prefix.
+ * @property {Record<string, number>} [wins] The tournaments that each member has won. This and the next two are left out if empty.
+ * @property {string[]} [holders] The winners of the latest finished tournament.
+ * @property {string[]} [rematch] The players who have asked for a rematch.
  * @property {(Partial<Contest> & {started_ms: number, bettors?: string[]}) | null} [previous] The night before.
  */
 
@@ -117,6 +120,30 @@
  * @property {string[]} claims The inputs of the scores that rest on the host's word.
  * @property {number | null} wanted_roll The round whose receipt the check needs next.
  * @property {boolean} has_proof Whether the node has all that the result's file needs.
+ * @property {Omit<Story, 'awards'> | null} [story] A stored report may lack this and `awards`.
+ * @property {Award[]} [awards]
+ */
+/**
+ * The course of a tournament (`protocol::night::Story`).
+ *
+ * @typedef {object} Story
+ * @property {number | null} round The table's round of the latest scored roll.
+ * @property {Record<string, {bets: number, missed: number}>} changes That roll's effect on each score.
+ * @property {StoryEvent[]} events That roll's news, most important first.
+ * @property {Record<string, {start: number, won: number, lost: number, missed: number}>} totals The parts of each score.
+ * @property {Award[]} awards One for each player, once the tournament has ended.
+ */
+/**
+ * @typedef {{type: 'bust', key: string} | {type: 'lead', keys: string[]} | {type: 'last_come_out'}
+ *   | {type: 'big_win' | 'big_loss' | 'missed', key: string, amount: number}
+ *   | {type: 'round', round: number, stake: number}} StoryEvent
+ */
+/**
+ * @typedef {object} Award
+ * @property {string} key
+ * @property {'big_win' | 'comeback' | 'hot_shooter' | 'streak' | 'front_runner' | 'contrarian' | 'high_roller'
+ *   | 'hard_luck' | 'reliable' | 'spectator'} type
+ * @property {number} value
  */
 /** @typedef {{score: number, missed: number, skipped: number}} Score `missed` counts chips, and `skipped` come-outs. */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */
@@ -191,6 +218,7 @@
  *   `change`; `table.history` may have the dice a moment earlier.
  * @property {number[]} [preview] The player's net result if the next roll is `die1` and `die2`, at index
  *   `(die1 - 1) * 6 + (die2 - 1)`. It is empty if the player has no bets, and absent with an older module.
+ * @property {{pass: number[], dont_pass: number[]}} needs The totals on which each line wins on the next roll.
  * @property {Stall | null} stall
  * @property {boolean} stuck Whether the roll in progress has waited unusually long for its dice.
  */

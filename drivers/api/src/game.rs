@@ -112,6 +112,10 @@ pub struct GameView {
     #[cfg(feature = "std")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub score_check: Option<night::Check>,
+    /// An award for each player of a finished tournament, from the rolls that this node has checked.
+    #[cfg(feature = "std")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awards: Vec<night::Award>,
 }
 
 /// A game's group invitation.
@@ -326,6 +330,8 @@ impl Source<'_> {
             plan: None,
             #[cfg(feature = "std")]
             score_check: None,
+            #[cfg(feature = "std")]
+            awards: Vec::new(),
         };
         view.rank_players();
         view

@@ -4,8 +4,9 @@ use alloc::vec::Vec;
 
 use bitcraps_protocol::night::HostChat;
 pub use bitcraps_protocol::night::{
-    Alarm, BACK, BREAK, BREAKS_OFF, BREAKS_ON, Change, ChangeKind, Check, Claim, Hold, HoldKind,
-    NextBreak, NightGoal, NightPlan, RebuyLimit, STOPPED, Score, Tournament,
+    Alarm, Award, AwardKind, BACK, BREAK, BREAKS_OFF, BREAKS_ON, Change, ChangeKind, Check, Claim,
+    Hold, HoldKind, NextBreak, NightGoal, NightPlan, REMATCH, RebuyLimit, STOPPED, Score,
+    Tournament,
 };
 #[doc(hidden)]
 pub use bitcraps_protocol::night::{NightResults, Term, counted, is_signal};

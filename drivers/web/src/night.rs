@@ -1,11 +1,15 @@
-//! A game's latest night, found by its host, so that it is available after its table has closed.
+//! A game's latest night, found by its host, so that it is available after its table has closed,
+//! and the request for a rematch.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_api::{CauseCode, Code, RequestError, proofs};
 use bitcraps_protocol::chain::game::{Game, Period, Standing};
+use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::REMATCH;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -17,6 +21,7 @@ use crate::bridge::Bridge;
 #[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum NightRequest {
     Night { host: String },
+    Rematch { host: String },
 }
 
 #[derive(Serialize)]
@@ -50,7 +55,17 @@ struct Row {
 impl NightRequest {
     /// Responds with `null` if the host has no game. A followed game needs no network traffic.
     pub(crate) async fn answer(self, bridge: Bridge) -> Result<Value, RequestError> {
-        let Self::Night { host } = self;
+        let host = match self {
+            Self::Night { host } => host,
+            Self::Rematch { host } => {
+                let room = Room::Peer(bitcraps_api::parse_peer(&host)?);
+                let words = Words::new(REMATCH).expect("it is one word");
+                return bridge
+                    .submit(Command::Say { room, words }, None)
+                    .await
+                    .map(|_| Value::Null);
+            }
+        };
         let night = Night::fetch(&bridge, bitcraps_api::parse_peer(&host)?).await?;
         // `Value` has no integers beyond 64 bits, which net winnings may reach.
         serde_json::to_value(night).map_err(|_| {

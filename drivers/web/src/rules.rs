@@ -127,6 +127,8 @@ fn position(tournament: &Tournament, Seat(key, has_point, line, on_table): &Seat
         "limit": position.limit,
         "room": position.own_limit().saturating_sub(*on_table),
         "has_place": position.has_place,
+        "is_new": position.is_new,
+        "risk": tournament.risk(position.result.score, *on_table),
         "has_entered": tournament.score(key).is_some(),
         "due": tournament.due(*line, *has_point),
         "freed_line": tournament.freed_line(key),

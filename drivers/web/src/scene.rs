@@ -8,9 +8,10 @@ use bitcraps_api::seat::{Sight, last_round, next};
 use bitcraps_api::{HostedTable, PlayerView, RequestError, proofs, unhex};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
-use bitcraps_protocol::craps::{Dice, Phase, Player, RollResult, Round, Table};
+use bitcraps_protocol::craps::{Bet, Dice, Phase, Player, RollResult, Round, Table};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::night::winning_totals;
 use bitcraps_protocol::receipt::{self, Receipt};
 use serde::Serialize;
 
@@ -30,6 +31,14 @@ pub(crate) struct Scene {
     roll: Option<Roll>,
     /// See [`preview`].
     preview: Vec<i64>,
+    needs: Needs,
+}
+
+/// The totals on which each line wins on the next roll.
+#[derive(Serialize)]
+struct Needs {
+    pass: Vec<u8>,
+    dont_pass: Vec<u8>,
 }
 
 /// A settled roll with every player's result.
@@ -73,10 +82,12 @@ impl Scene {
         let awaited = entry.table.waiting_for().map(key).collect();
         let stuck = is_stuck(&header, &entry.table);
         let preview = preview(&entry.table, Player(player.0));
+        let [pass, dont_pass] =
+            [Bet::Pass, Bet::DontPass].map(|line| winning_totals(&entry.table, line));
         let (at, names) = (next(header.height, header.time), Vec::new());
         let sight = Sight { id, entry: *entry, player, account, at, insecure_dealer, names };
         let seat = sight.with_clock(bridge.unix_ms()).view(roll.as_ref().map(|it| it.own.clone()));
-        Ok(Self { seat, table, awaited, stuck, roll, preview })
+        Ok(Self { seat, table, awaited, stuck, roll, preview, needs: Needs { pass, dont_pass } })
     }
 }
 

@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Alarm, Check, Claim, Dossier, Record, Roll, RulingKind, SeatWitness, Stage, Tournament,
+    Alarm, Award, Check, Claim, Dossier, Record, Roll, RulingKind, SeatWitness, Stage, Story,
+    Tournament,
 };
 
 /// The most rolls that are scored. The longest tournament has about a tenth as many.
@@ -26,12 +27,15 @@ pub struct Report {
     pub tournament: Tournament,
     /// The verdict.
     pub check: Check,
+    /// An award for each player, once the tournament has ended and this node has all its rolls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awards: Vec<Award>,
 }
 
 impl Report {
     /// Combines the parts of a stored report.
     pub const fn new(tournament: Tournament, check: Check) -> Self {
-        Self { tournament, check }
+        Self { tournament, check, awards: Vec::new() }
     }
 }
 
@@ -43,6 +47,7 @@ pub struct Audit {
     rolls: BTreeMap<u64, Roll>,
     /// The result of scoring `rolls` under the latest record.
     own: Tournament,
+    story: Story,
     comparison: Comparison,
     /// The differences in the latest comparison that was possible.
     differences: Vec<Alarm>,
@@ -71,6 +76,7 @@ impl Audit {
     pub fn new(dossier: Dossier, round: Option<u64>) -> Self {
         let mut audit = Self {
             own: before_first_roll(&dossier),
+            story: Story::default(),
             dossier,
             rolls: BTreeMap::new(),
             comparison: Comparison::Pending,
@@ -142,7 +148,7 @@ impl Audit {
             return;
         }
         self.lacks_signed_roll = false;
-        self.own.add_roll(&roll);
+        self.story.add_roll(&mut self.own, &roll);
         self.rolls.insert(roll.round, roll);
         self.compare();
         self.refetch_if_different();
@@ -194,7 +200,16 @@ impl Audit {
             && self.own.next_roll == Some(record.next_roll)
             && self.wanted_roll().is_none();
         let rolls = self.rolls.len() as u64;
-        Some(Report { tournament, check: Check { is_computed, rolls, is_final, alarms, claims } })
+        let has_all_rolls = is_computed && (is_final || is_up_to_date || self.has_all_rolls);
+        let awards = if has_all_rolls { self.story.awards(&tournament) } else { Vec::new() };
+        let check = Check { is_computed, rolls, is_final, alarms, claims };
+        Some(Report { tournament, check, awards })
+    }
+
+    /// Returns the course of the verified rolls. It fits a report's scores if those are
+    /// [computed](Check::is_computed).
+    pub const fn story(&self) -> &Story {
+        &self.story
     }
 
     /// Lists the rulings that affect a score, and adds the witness's objections to `alarms`.
@@ -273,6 +288,7 @@ impl Audit {
     /// Scores the known rolls under the latest record, and drops those that do not count.
     fn score_again(&mut self) {
         self.own = before_first_roll(&self.dossier);
+        self.story = Story::default();
         self.comparison = Comparison::Pending;
         self.compare();
         let mut known = core::mem::take(&mut self.rolls);
@@ -280,7 +296,7 @@ impl Audit {
             && !self.own.is_over()
             && self.counts(roll.round)
         {
-            self.own.add_roll(&roll);
+            self.story.add_roll(&mut self.own, &roll);
             self.rolls.insert(roll.round, roll);
             self.compare();
         }

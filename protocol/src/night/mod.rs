@@ -29,6 +29,7 @@ mod witness;
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 pub use self::audit::{Audit, Report};
 pub use self::check::{Alarm, Check, Claim, Namer};
@@ -36,7 +37,7 @@ pub use self::dossier::Dossier;
 pub use self::places::{Contestant, Place, rank};
 pub use self::plan::{
     BACK, BREAK, BREAKS_OFF, BREAKS_ON, Hold, HoldKind, HostChat, NextBreak, NightGoal, NightPlan,
-    RebuyLimit, STOPPED,
+    REMATCH, RebuyLimit, STOPPED,
 };
 pub use self::proof::{NightProof, ProofError};
 pub use self::record::{
@@ -47,10 +48,11 @@ pub use self::results::NightResults;
 #[doc(hidden)]
 pub use self::term::{Term, is_signal};
 pub use self::tournament::{
-    Chase, Position, Roll, Ruling, RulingKind, Score, Standing, Terms, Tournament, fair_rules,
+    Award, AwardKind, Chase, Position, Risk, Roll, Ruling, RulingKind, Score, ScoreChange,
+    Standing, Story, StoryEvent, Terms, Totals, Tournament, fair_rules,
 };
 pub use self::witness::SeatWitness;
-use crate::craps::{Bet, Player, Table};
+use crate::craps::{Bet, Dice, Outcome, Player, Table};
 use crate::identity::PeerId;
 use crate::wire::Hash;
 
@@ -61,6 +63,15 @@ pub fn line_of(table: &Table, player: Player) -> i64 {
         bet.map_or(0, |(.., stake)| i64::try_from(stake.0).unwrap_or(i64::MAX))
     };
     stake(Bet::Pass) - stake(Bet::DontPass)
+}
+
+/// Returns the totals on which a `line` bet wins on the table's next roll.
+pub fn winning_totals(table: &Table, line: Bet) -> Vec<u8> {
+    let wins = |total: &u8| {
+        let dice = Dice::new(total / 2, total.div_ceil(2)).expect("both halves are 1 to 6");
+        table.rules().outcome(line, table.point(), dice) == Some(Outcome::Win)
+    };
+    (2..=12).filter(wins).collect()
 }
 
 fn parse_peer(key: &str) -> Option<PeerId> {

@@ -15,6 +15,8 @@ use crate::chat;
 pub const BREAK: &str = "/break";
 /// The chat message with which a seated player ends a break or a rest.
 pub const BACK: &str = "/back";
+/// The direct message with which a player asks the host for another tournament.
+pub const REMATCH: &str = "/rematch";
 /// The notice of a host who stops while the table is open.
 pub const STOPPED: &str = "[night] the host has stopped";
 /// The host's message while breaks are off. It is no `[night]` notice, because a page of release
@@ -63,6 +65,16 @@ pub struct NightPlan {
     /// only their first digits, and only in a night with a lobby.
     #[serde(default)]
     pub offline: BTreeSet<String>,
+    /// The number of tournaments that each member has won in the last 100 nights, by key. Only the
+    /// host's node knows this and the next two.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub wins: BTreeMap<String, u32>,
+    /// The keys of the winners of the latest finished tournament.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub holders: BTreeSet<String>,
+    /// The keys of the players who have asked for a rematch since the table closed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub rematch: BTreeSet<String>,
 }
 
 /// A number of rolls, after which the hand is played to its seven-out and the table closes.

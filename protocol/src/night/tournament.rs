@@ -3,11 +3,13 @@
 //! The scores are a pure function of the terms, the rolls and the host's [rulings](Ruling).
 //! Balances are no input, so transfers and re-buys cannot change a score.
 
+mod awards;
 mod fair;
 mod notice;
 mod player;
 mod roll;
 mod rulings;
+mod story;
 #[cfg(test)]
 mod tests;
 
@@ -18,12 +20,14 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::awards::{Award, AwardKind};
 pub use self::fair::fair_rules;
-pub use self::player::{Chase, Position, Standing};
+pub use self::player::{Chase, Position, Risk, Standing};
 pub use self::roll::Roll;
 use self::roll::Turn;
 use self::rulings::{Admission, FreedSeat};
 pub use self::rulings::{Ruling, RulingKind};
+pub use self::story::{ScoreChange, Story, StoryEvent, Totals};
 use crate::craps::{Dice, Rules, Table};
 use crate::wire::Hash;
 

@@ -217,6 +217,7 @@ impl Game {
         self.step_host();
         (0..self.people.len()).try_for_each(|index| self.step_guest(index))?;
         self.check_alarms()?;
+        self.check_first_stakes()?;
         self.check_pace()
     }
 
@@ -291,6 +292,7 @@ impl Game {
         }
         let hold = self.host.as_ref().and_then(|host| host.director.plan(scene).hold);
         self.count_if(actions.contains(&Action::Pause) && hold.is_some(), "table rested");
+        self.count_if(actions.contains(&Action::RestartBetting), "betting time restarted");
         if let Some(before) = self.round_before_restore.take() {
             let is_undone = round.is_some_and(|round| round < before);
             self.count(if is_undone { "restore undid rolls" } else { "friend returned rolls" });

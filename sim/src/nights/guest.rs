@@ -30,6 +30,8 @@ type Bets = Vec<(Bet, u64)>;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time after which a shooter no longer waits for the others.
 const READY_TIMEOUT: Duration = Duration::from_secs(9);
+/// The longest time for which a guest reads before the first stake. The director waits longer.
+const MAX_READING_MS: u64 = 40_000;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// One run of the program, from its start to a reload.
@@ -49,6 +51,8 @@ pub(super) struct Guest {
     /// The bets that are yet to be made in a round, and the time at which it was first seen.
     turn: Option<(Round, Time, Bets)>,
     next_move: Time,
+    /// The time that the guest takes to read before the night's first roll.
+    reading_time: Duration,
     rng: Rng,
     flaws: Flaws,
 }
@@ -75,7 +79,14 @@ struct Pending {
 
 impl Guest {
     pub(super) fn new(machine: usize, rng: Rng, flaws: Flaws) -> Self {
+        let mut reading = rng.fork("reading");
+        let is_slow = one_in(&mut reading, 12);
         Self {
+            reading_time: if is_slow {
+                millis(&mut reading, MAX_READING_MS)
+            } else {
+                Duration::ZERO
+            },
             report: None,
             witness: None,
             machine,
@@ -127,6 +138,12 @@ impl Guest {
         let is_settled = self.pending.is_none() && !self.is_betting();
         let is_up = is_betting && table.point().is_none() && line != 0 && is_settled;
         is_up.then_some((table.round().0, line))
+    }
+
+    /// Whether the guest has seen the first come-out, and has yet to act on it.
+    pub(super) fn is_reading(&self, now: Time) -> bool {
+        let turn = self.turn.as_ref();
+        turn.is_some_and(|(round, since, _)| round.0 == 1 && now < *since + self.reading_time)
     }
 
     /// Whether a line bet is under way.
@@ -289,6 +306,9 @@ impl Guest {
             bet,
             amount: Chips(amount.min(most)),
         };
+        if round.0 == 1 && network.now < *since + self.reading_time {
+            return None;
+        }
         if let Some((kind, amount)) = bets.pop() {
             return Some(bet(kind, amount));
         }

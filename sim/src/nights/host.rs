@@ -188,6 +188,10 @@ impl Host {
             Action::CancelLastHand => manage(TableAction::LastHand { called: false }),
             Action::Pause => manage(TableAction::Pause { paused: true }),
             Action::Resume => manage(TableAction::Pause { paused: false }),
+            Action::RestartBetting => {
+                let both = [true, false].map(|paused| manage(TableAction::Pause { paused }));
+                return self.queue.push_back(both.into());
+            }
             Action::DeclineRebuy(key) => {
                 GameOperation::Decline { player: address(&key).peer }.into()
             }

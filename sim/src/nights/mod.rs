@@ -51,6 +51,7 @@ pub const GOALS: &[&str] = &[
     "guest reloaded",
     "guest reset after a restore",
     "table rested",
+    "betting time restarted",
     "returned line bet counted",
     "winnings above the limit dropped",
     "latecomer entered",

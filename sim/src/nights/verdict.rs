@@ -26,6 +26,9 @@ const REST_TIMEOUT: Duration = Duration::from_secs(7);
 /// The further time that pages get after a start of the host.
 const RESTART_GRACE: Duration = Duration::from_secs(10);
 
+/// The time in which the director must notice a page that reads, and restart the betting time.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The events of the night as the simulator has caused or seen them, independent of any record.
 #[derive(Default)]
 pub(super) struct Facts {
@@ -58,6 +61,8 @@ pub(super) struct Facts {
     come_out: Option<u64>,
     /// The time since which over half of the entrants have been without a link.
     deserted_at: Option<Time>,
+    /// The time since which each linked and seated page has been reading before its first stake.
+    readers: BTreeMap<PeerId, Time>,
 }
 
 impl Game {
@@ -76,6 +81,41 @@ impl Game {
         let records = self.people.iter().filter_map(|person| self.record_at(person.machine));
         let newest = records.map(|record| record.next_roll).max();
         self.facts.has_seen_truth = newest > Some(1);
+        Ok(())
+    }
+
+    /// Requires that the first roll is not thrown while a page reads, unless the host was away.
+    pub(super) fn check_first_stakes(&mut self) -> Result<(), Violation> {
+        let now = self.network.now;
+        let is_directed = self.host.as_ref().is_some_and(|host| !host.is_blocked(now));
+        let is_undisturbed = is_directed && !self.facts.has_restarted && !self.facts.is_restored;
+        let Some(table) = self.table().filter(|table| is_undisturbed && !table.is_closing()) else {
+            self.facts.readers.clear();
+            return Ok(());
+        };
+        let is_thrown = table.round().0 > 1 || !matches!(table.phase(), Phase::Betting { .. });
+        let mut readers = BTreeMap::new();
+        for person in self.people.iter().filter(|person| self.competes(person)) {
+            let Person { machine, key, guest, .. } = person;
+            let is_page = self.network.machines[*machine].is_light
+                && self.network.machines[HOST].links.contains_key(machine);
+            // A guest who has reloaded may have acted before.
+            let is_awaited = table.seats().iter().any(|seat| {
+                seat.player.0 == key.0 && !seat.leaving && !seat.ready && line_bet(table, *key) == 0
+            });
+            if !(is_page && is_awaited && guest.as_ref().is_some_and(|own| own.is_reading(now))) {
+                continue;
+            }
+            let since = self.facts.readers.get(key).copied().unwrap_or(now);
+            if is_thrown && now > since + RESTART_TIMEOUT {
+                let message = "the first roll is thrown while this page reads".to_owned();
+                return Err(self.failure(Check::Prediction, *machine, message));
+            }
+            if !is_thrown {
+                readers.insert(*key, since);
+            }
+        }
+        self.facts.readers = readers;
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use std::io::ErrorKind;
 
 use bitcraps_api::user_file::{self, FileError};
 use bitcraps_api::{hex, unhex};
-use bitcraps_protocol::night::{Check, Dossier, NightId, Report, Tournament};
+use bitcraps_protocol::night::{Award, Check, Dossier, NightId, Report, Tournament};
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,8 @@ struct Line {
     dossier: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     check: Option<Check>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    awards: Vec<Award>,
     /// The node's own scores, unless they are those of the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     tournament: Option<Tournament>,
@@ -72,9 +74,10 @@ pub fn add(data_dir: &DataDir, dossiers: Vec<Dossier>) -> Result<bool, DataDirEr
 pub(super) fn encode(mut nights: Vec<StoredNight>) -> String {
     nights.sort_by_key(|night| std::cmp::Reverse(night.dossier.night().started));
     let lines = nights.into_iter().map(|StoredNight { dossier, report }| {
+        let awards = report.as_ref().map(|report| report.awards.clone()).unwrap_or_default();
         let (check, own) = report.map(|report| (report.check, report.tournament)).unzip();
         let tournament = own.filter(|own| *own != dossier.latest().as_signed());
-        let line = Line { dossier: hex(&dossier.encode()), check, tournament };
+        let line = Line { dossier: hex(&dossier.encode()), check, awards, tournament };
         serde_json::to_string(&line).expect("it is plain data") + "\n"
     });
     format!("{HEADER}\n{}", String::from_iter(lines))
@@ -82,10 +85,13 @@ pub(super) fn encode(mut nights: Vec<StoredNight>) -> String {
 
 fn decode(bytes: &[u8]) -> Vec<StoredNight> {
     let night = |line: &[u8]| {
-        let Line { dossier, check, tournament } = serde_json::from_slice(line).ok()?;
+        let Line { dossier, check, awards, tournament } = serde_json::from_slice(line).ok()?;
         let dossier = Dossier::decode(&unhex(&dossier)?).ok()?;
         let tournament = tournament.unwrap_or_else(|| dossier.latest().as_signed());
-        let report = check.map(|check| Report::new(tournament, check));
+        let mut report = check.map(|check| Report::new(tournament, check));
+        if let Some(report) = &mut report {
+            report.awards = awards;
+        }
         Some(StoredNight { dossier, report })
     };
     bytes.split(|byte| *byte == b'\n').filter_map(night).collect()

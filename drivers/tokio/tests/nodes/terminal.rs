@@ -315,4 +315,15 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     assert!(host.runs(&["standings", "--nights"]).await.ends_with(&format!("maya, score {score}")));
     let csv = host.runs(&["standings", "--tonight", "--csv", "--wide"]).await;
     assert!(csv.lines().nth(1).unwrap().ends_with(&format!(",1,0,{score},0")), "{csv}");
+
+    let award = host.prints("Award for maya. ").await;
+    play.prints(&award).await;
+    let advice = play.prints("To ask for a rematch: bitcraps ").await;
+    maya.runs(&Vec::from_iter(advice.split_once("bitcraps ").unwrap().1.split(' '))).await;
+    host.prints("maya asks for a rematch; type: again").await;
+    assert!(host.runs(&["status"]).await.contains("maya asks for a rematch"));
+    host.types("again").await;
+    host.prints("night 2 waits in the lobby").await;
+    let shown = host.runs(&["game", "show"]).await;
+    assert!(shown.contains("maya 1 (holder)") && !shown.contains("asks for a rematch"), "{shown}");
 }

@@ -202,6 +202,12 @@ export class NightRecord {
     return this.report?.tournament ?? this.contest.tournament;
   }
 
+  /** The course of the tournament, from the rolls that the page has verified. @returns {import('../../types.js').Story | null} */
+  get story() {
+    const { story, awards = [] } = this.report ?? {};
+    return story ? { ...story, awards } : null;
+  }
+
   /** Whether a tournament's scores are the last, even if it has ended early. */
   get hasFinalScores() {
     return this.report ? Boolean(this.report.tournament.has_ended) : this.contest.isFinal;

@@ -83,11 +83,12 @@ export function isBetweenRounds(tournament, point) {
 /**
  * A player's figures or, before they have entered, those with which they would. `limit` is for all bets that count in
  * full, `room` what is left for others than the stake, and `freed_line` a returned line bet that still counts.
+ * `is_new` is whether they have yet to bet a stake, and `risk` classifies `onTable`.
  *
  * @param {Tournament} tournament
  * @param {Seat} seat
  * @returns {{score: number, skipped: number, limit: number, room: number, has_place: boolean, has_entered: boolean,
- *   due: number, freed_line: number}}
+ *   due: number, freed_line: number, is_new: boolean, risk: 'usual' | 'big' | 'all_in'}}
  */
 export const positionOf = (tournament, seat) => askAbout('position', tournament, listOf(seat));
 

@@ -2,9 +2,9 @@
 /**
  * The night at the page's table: its proved record, and the terms that the host's program adds, such as the goal.
  *
- * The terms are requested when something suggests a change, and never polled. The host's program announces changes in
- * the table's chat. Those notices also stand in for the terms on a page that cannot request them, such as an older
- * browser at a gateway.
+ * The terms are requested when something suggests a change, and polled only after a tournament, because a closed table has
+ * no chat. Until then, the host's program announces changes there. Those notices also stand in for the terms on a page
+ * that cannot request them, such as an older browser at a gateway.
  *
  * @module
  */
@@ -26,6 +26,8 @@ const STOPPING_MS = 3000;
 const NOTICE_MS = 3500;
 /** The wait for a roll after which somebody may be offline. */
 const SLOW_ROLL_MS = 8000;
+/** The interval between requests for who wants a rematch, and the time after which they stop. */
+const [REMATCH_POLL_MS, REMATCH_WAIT_MS] = [2000, 10 * 60_000];
 
 /** Fires `change` when it has changed the record. */
 export class NightState extends EventTarget {
@@ -39,11 +41,14 @@ export class NightState extends EventTarget {
   /** The circumstances of the latest request. */
   #occasion = '';
   #requests = 0;
+  /** The latest response, as JSON. A poll without news must not redraw the closing screen. */
+  #response = '';
   #firstRound = 1;
   /** Whether the player has asked for a break since the host's last message about breaks. */
   #hasAsked = false;
   /** Runs while the scores in the notices may lack the latest roll. */
   #scoring = 0;
+  #rematchPoll = 0;
 
   /** @param {import('../table/game.js').Game} game */
   constructor(game) {
@@ -79,9 +84,14 @@ export class NightState extends EventTarget {
     return this.#record?.night.table === table ? this.#record : null;
   }
 
+  /** The record of the latest night if it has closed, and the page is at no other table. */
+  get #closed() {
+    return this.#game.id === null && !this.#record?.night.is_open ? this.#record : null;
+  }
+
   /** `null` until they are known, and with an older host. */
   get terms() {
-    const { record } = this;
+    const record = this.record ?? this.#closed;
     const terms = record && (this.#terms ?? this.#announcedFor(record));
     return terms && record.report ? { ...terms, tournament: record.tournament } : terms;
   }
@@ -89,6 +99,11 @@ export class NightState extends EventTarget {
   /** The terms and scores, if the night is a tournament. */
   get tournament() {
     return this.record?.tournament ?? null;
+  }
+
+  /** The course of the tournament, once the page has verified its rolls. */
+  get story() {
+    return this.record?.story ?? null;
   }
 
   /** Whether the night is a tournament whose scores include the table's latest roll. */
@@ -157,7 +172,7 @@ export class NightState extends EventTarget {
 
   /** Notes that the record is current, and may have changed. @param {NightRecord} record */
   follow(record) {
-    if (record !== this.#record) [this.#record, this.#terms] = [record, null];
+    if (record !== this.#record) [this.#record, this.#terms, this.#response] = [record, null, ''];
     if (!this.#terms) record.updateContest(this.#announcedFor(record) ?? {});
     this.#review();
   }
@@ -175,7 +190,7 @@ export class NightState extends EventTarget {
         if (number !== this.#requests || record !== this.#record) return;
         if (record.stoppedAt && askedAt > record.stoppedAt + STOPPING_MS) this.#clearStop();
         if (terms?.started_ms !== record.night.started_ms) continue;
-        this.#adopt(record, terms);
+        if (record.night.is_open || JSON.stringify(terms) !== this.#response) this.#adopt(record, terms);
         const isBehind = terms.tournament?.next_roll && !record.report && this.tournament && !this.isScored;
         if (record.night.is_open ? !isBehind : terms.closed) return;
       } catch (error) {
@@ -184,9 +199,26 @@ export class NightState extends EventTarget {
     }
   }
 
+  /** Tells the host that the player wants another tournament. `terms.rematch` shows that it has arrived. */
+  async askForRematch() {
+    if (!this.#record) throw new Error('there is no night');
+    await this.#game.node.askForRematch(this.#record.host);
+    this.#pollForRematch();
+  }
+
   /** Asks who is offline if the roll for which the player is ready does not come. @param {number} round */
   expectRoll(round) {
     setTimeout(() => this.#game.seat?.round === round && this.terms?.offline && void this.refresh(), SLOW_ROLL_MS);
+  }
+
+  #pollForRematch() {
+    const [record, until] = [this.#record, performance.now() + REMATCH_WAIT_MS];
+    clearInterval(this.#rematchPoll);
+    this.#rematchPoll = window.setInterval(() => {
+      const isOver = record !== this.#record || record?.night.is_open || performance.now() > until;
+      if (isOver) clearInterval(this.#rematchPoll);
+      else if (!document.hidden && this.#occasion) void this.refresh();
+    }, REMATCH_POLL_MS);
   }
 
   #awaitNotice() {
@@ -211,6 +243,7 @@ export class NightState extends EventTarget {
     if (occasion !== this.#occasion) {
       this.#occasion = occasion;
       if (occasion) void this.refresh();
+      if (occasion && !night?.is_open && this.#record?.tournament) this.#pollForRematch();
     }
     if (this.firstRound === this.#firstRound) return;
     this.#firstRound = this.firstRound;
@@ -273,6 +306,7 @@ export class NightState extends EventTarget {
 
   /** @param {NightRecord} record @param {NightTerms} terms */
   #adopt(record, terms) {
+    this.#response = record.night.is_open ? '' : JSON.stringify(terms);
     // A closed table has no goal, but its last roll is still on screen.
     this.#terms = record.night.is_open ? terms : { ...terms, goal: this.#terms?.goal ?? null };
     record.leadMs = terms.lead_ms ?? 0;

@@ -376,6 +376,11 @@ export class PageNode extends EventTarget {
     await this.#ask({ ask: 'say', table: id, text });
   }
 
+  /** Asks a host for another tournament, in a direct message. @param {string} host */
+  async askForRematch(host) {
+    await this.#ask({ ask: 'rematch', host });
+  }
+
   /** Claims the ticket's chips or place, or returns the state of that claim. @returns {Promise<import('../../types.js').Claim>} */
   async claim() {
     const claim = await this.#ask({ ask: 'claim' });

@@ -68,8 +68,8 @@ export class Scenes {
 
   /** @param {number} id @returns {Promise<Scene>} */
   async scene(id) {
-    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'preview' | 'stuck'> & {awaited: string[]}} */
-    const { seat, table, roll, preview, stuck, awaited } = await this.#ask({ ask: 'scene', id });
+    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'preview' | 'needs' | 'stuck'> & {awaited: string[]}} */
+    const { seat, table, roll, preview, needs, stuck, awaited } = await this.#ask({ ask: 'scene', id });
     const seated = table.seats.map(({ player }) => player);
     const keys = [...new Set([...seated, table.owner])];
     // A spectator usually has no name, and is left out so that it does not ask after every change.
@@ -96,6 +96,7 @@ export class Scenes {
       host: this.person(table.owner),
       roll,
       preview,
+      needs,
       stall,
       stuck,
     };

@@ -57,6 +57,8 @@ impl Page {
         let (check, name) = (&report.check, &|key: &str| key.to_string());
         json!({
             "tournament": report.tournament,
+            "story": check.is_computed.then(|| audit.story()),
+            "awards": report.awards,
             "is_computed": check.is_computed,
             "summary": check.summary("on this device"),
             "alarms": Value::from_iter(check.alarms.iter().map(|alarm| alarm.describe(name))),

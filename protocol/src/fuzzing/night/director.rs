@@ -89,6 +89,9 @@ impl Game {
             (10..13, Some(table)) => {
                 let line = choices.pick(&[0, 10, -10, i64::MIN]);
                 let is_page = Some(!choices.rarely(4));
+                if line != 0 {
+                    table.betting_ends_ms.get_or_insert(self.now_ms + 6_000);
+                }
                 table
                     .seats
                     .insert(key, Seat { line, has_bets: line != 0, is_page, ..Seat::default() });
@@ -112,6 +115,7 @@ impl Game {
             (24, _) => self.backup = self.host.clone(),
             (25 | 26, _) => return Some(self.restart(choices)),
             (27, _) => self.now_ms += choices.pick(&[1_000, 3_600_000]),
+            (28, None) => return Some(Input::RematchRequested(key)),
             (28.., _) => return Some(choose_input(key, choices)),
             _ => {}
         }

@@ -138,7 +138,7 @@ fn audit(dossiers: &[Dossier], choices: &mut Choices<'_>) {
 }
 
 /// Computes all that a screen shows.
-fn show(Report { tournament, check }: &Report) {
+fn show(Report { tournament, check, .. }: &Report) {
     let name = |key: &str| key.to_string();
     assert_printable(&check.summary("here"));
     check.alarms.iter().for_each(|alarm| assert_printable(&alarm.describe(&name)));

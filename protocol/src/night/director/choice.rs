@@ -37,7 +37,18 @@ impl Director {
                     }
                 }
             }
-            Input::HostPaused => self.tonight.hold = None,
+            Input::RematchRequested(player) => {
+                let has_played = self.tournament().is_some_and(|own| {
+                    own.scores.contains_key(&player) && !own.banned.contains(&player)
+                });
+                if table.is_none() && has_played {
+                    self.tonight.rematch.insert(player);
+                }
+            }
+            Input::HostPaused => {
+                self.tonight.hold = None;
+                self.tonight.first_stakes.yield_pause();
+            }
             Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
                 if table.is_some() && self.tournament().is_some() =>
             {

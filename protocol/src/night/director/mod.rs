@@ -8,6 +8,7 @@
 mod choice;
 mod contest;
 mod error;
+mod first_stake;
 mod hold;
 mod presence;
 mod scene;
@@ -26,6 +27,7 @@ use serde::{Deserialize, Serialize};
 pub use self::contest::Lobby;
 use self::contest::{Carryover, Contest};
 pub use self::error::ChoiceError;
+use self::first_stake::FirstStakes;
 pub use self::presence::{Linked, Presence};
 pub use self::scene::{Member, Scene, Seat, Table};
 use self::scoring::Recording;
@@ -48,6 +50,8 @@ const BREAK_MS: u64 = 15 * MINUTE_MS;
 const BREAK_INTERVAL_MS: u64 = 30 * MINUTE_MS;
 /// The longest rest, which equals the table's own limit on a pause.
 const REST_MS: u64 = 60 * MINUTE_MS;
+/// The number of nights whose wins count. Drivers keep at least so many results in the state.
+const COUNTED_NIGHTS: usize = 100;
 
 /// The state of the host's program, all of which survives a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,6 +128,11 @@ struct Tonight {
     contest: Contest,
     #[serde(skip_serializing_if = "Unseating::is_empty")]
     unseating: Unseating,
+    #[serde(skip_serializing_if = "FirstStakes::is_unused")]
+    first_stakes: FirstStakes,
+    /// The players who have asked for a rematch.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    rematch: BTreeSet<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recording: Option<Recording>,
     /// Whether a night without a recording has had all the rolls of its closed table.
@@ -141,6 +150,8 @@ pub enum Input {
     BreakRequested(String),
     /// This player has said [`BACK`](super::BACK).
     PlayRequested(String),
+    /// This player has sent the host [`REMATCH`](super::REMATCH).
+    RematchRequested(String),
     /// The host has paused the table, possibly during a hold.
     HostPaused,
     /// The host has chosen a number of rolls, or none.
@@ -181,6 +192,8 @@ pub enum Action {
     Pause,
     /// Ends the pause.
     Resume,
+    /// Restarts the betting time, by a pause and a resume that are submitted together.
+    RestartBetting,
     /// Declines this player's request for a re-buy.
     DeclineRebuy(String),
     /// Grants chips.
@@ -236,6 +249,7 @@ impl Director {
             actions.extend(self.prepare_tournament(scene, table));
             actions.extend(self.follow_goal(table));
             actions.extend(self.follow_hold(scene, table));
+            actions.extend(self.follow_first_stakes(scene, table));
             // Chips are paid before the table resumes.
             actions = [self.follow_contest(scene, table), actions].concat();
         }
@@ -243,7 +257,7 @@ impl Director {
         let wants_approval = is_running && self.is_fair();
         actions.extend(self.approval.follow(scene, wants_approval));
         self.revise();
-        let plan = self.plan(scene);
+        let plan = self.terms(scene);
         let refused = scene.members.iter().filter(|(key, member)| {
             member.wants_rebuy && !plan.allows_rebuy(key, member.bought_in, scene.buy_in)
         });
@@ -391,6 +405,7 @@ impl Director {
         };
         // A restore from a backup can reopen the table.
         results.closed = None;
+        self.tonight.rematch.clear();
         self.follow_members(scene, table);
         let is_page = |(key, seat): &(&String, &Seat)| {
             seat.is_page == Some(true) || self.pages.contains(*key)
@@ -479,6 +494,15 @@ impl Director {
         if is_over { Vec::new() } else { contest.top_ups(scene) }
     }
 
+    fn follow_first_stakes(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
+        let Tonight { first_stakes, hold, results, .. } = &mut self.tonight;
+        if hold.is_some() {
+            first_stakes.yield_pause();
+            return None;
+        }
+        first_stakes.follow(results.tournament.as_ref()?, scene, table)
+    }
+
     fn follow_goal(&mut self, table: &Table) -> Option<Action> {
         // The last roll can be a seven-out only if a point is on. Calling before it then closes the
         // table in time, however fast the next shooter is.
@@ -515,6 +539,28 @@ impl Director {
 
     /// Returns the plan to announce. `scene` is that of the latest step.
     pub fn plan(&self, scene: &Scene) -> NightPlan {
+        let mut plan = self.terms(scene);
+        let is_member = |key: &String| scene.members.contains_key(key);
+        let closed =
+            self.results().rev().take(COUNTED_NIGHTS).filter(|night| night.closed.is_some());
+        // The scores of a table that has just closed may lack its last rolls.
+        let finished = closed
+            .filter_map(|night| night.tournament.as_ref())
+            .filter(|scores| scores.played > 0 && (scores.has_ended || scores.is_over()));
+        for (age, scores) in finished.enumerate() {
+            for key in scores.leaders().into_iter().filter(is_member) {
+                if age == 0 {
+                    plan.holders.insert(key.clone());
+                }
+                *plan.wins.entry(key).or_default() += 1;
+            }
+        }
+        plan.rematch = self.tonight.rematch.iter().filter(|key| is_member(key)).cloned().collect();
+        plan
+    }
+
+    /// Returns the part of the plan that rules tonight's play.
+    fn terms(&self, scene: &Scene) -> NightPlan {
         let mut plan = self.tonight.contest.plan();
         let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
         plan.first_round = Some(self.tonight.first_round);

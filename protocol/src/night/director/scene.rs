@@ -14,6 +14,8 @@ use crate::time::BlockTime;
 pub struct Scene {
     /// The host's wall clock, from the driver.
     pub now_ms: u64,
+    /// The time of the block.
+    pub block_ms: u64,
     /// The block time at which the night started, which identifies it.
     pub started_ms: u64,
     /// The night's number.
@@ -56,6 +58,8 @@ pub struct Table {
     pub is_closing: bool,
     /// Whether a roll is in progress.
     pub is_rolling: bool,
+    /// The block time at which the betting time ends, once a bet has started it.
+    pub betting_ends_ms: Option<u64>,
     /// The house rules.
     pub rules: craps::Rules,
     /// The keys that may not sit down.
@@ -133,6 +137,7 @@ impl Scene {
             !link.is_revoked && time < link.terms.expires && link.taken < link.terms.places
         });
         Some(Self {
+            block_ms: time.as_millis(),
             night: game.night,
             table_id: game.table.0,
             link_needs_approval: open_link.map(|link| link.terms.needs_approval),
@@ -178,7 +183,14 @@ impl Table {
             };
             (key.to_string(), seat)
         });
+        let betting_ends_ms = match table.phase() {
+            craps::Phase::Betting { opened } if !bettors.is_empty() => {
+                Some(opened.time.plus_millis(table.rules().window_ms).as_millis())
+            }
+            craps::Phase::Betting { .. } | craps::Phase::Rolling { .. } => None,
+        };
         Self {
+            betting_ends_ms,
             round: table.round().0,
             has_point: table.point().is_some(),
             is_paused: table.is_paused(),

@@ -101,6 +101,11 @@ impl Night {
             Action::RequireApproval(is_needed) => self.scene.link_needs_approval = Some(*is_needed),
             Action::Pause => self.table().is_paused = true,
             Action::Resume => self.table().is_paused = false,
+            Action::RestartBetting => {
+                let now_ms = self.scene.now_ms.max(self.scene.block_ms);
+                let table = self.table();
+                table.betting_ends_ms = Some(now_ms + table.rules.window_ms);
+            }
             Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,
             Action::TopUp { player, amount } => {
                 let member = self.member(player);

@@ -16,7 +16,7 @@ impl World {
     /// Asserts that the guest has checked the host's final standings. Returns the claims.
     #[track_caller]
     fn assert_final(&self) -> Vec<Claim> {
-        let Report { tournament, check } = self.report();
+        let Report { tournament, check, .. } = self.report();
         assert!(check.is_final && check.is_computed && check.alarms.is_empty(), "{check:?}");
         assert_eq!(tournament.standings(), self.director.tournament().unwrap().standings());
         check.claims
@@ -118,7 +118,7 @@ fn run_random_night(seed: u16) {
         }
     }
     let report = world.report_of(world.night());
-    let checked = report.map(|Report { tournament, check }| {
+    let checked = report.map(|Report { tournament, check, .. }| {
         assert!(check.is_final && check.alarms.is_empty(), "seed {seed}: {check:?}");
         tournament.standings()
     });
@@ -297,7 +297,7 @@ fn last_rolls_count_although_the_next_night_began_before_they_were_scored() {
     world.restart();
     world.is_busy = false;
     world.restart();
-    let Report { tournament, check } = world.report_of(night).unwrap();
+    let Report { tournament, check, .. } = world.report_of(night).unwrap();
     assert_eq!((check.is_final, check.claims, tournament.played), (true, vec![freed_seat()], 6));
     assert_eq!(world.director.results().next().unwrap().tournament, Some(tournament));
 }

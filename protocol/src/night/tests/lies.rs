@@ -58,7 +58,7 @@ fn changed_score_is_an_alarm_with_both_figures() {
         raise_cleo(record);
         record.played = 6;
     });
-    let Report { tournament, check } = world.report_on(lie, None);
+    let Report { tournament, check, .. } = world.report_on(lie, None);
     assert_eq!(tournament, world.report().tournament);
     let sentences = check.alarms.iter().map(|alarm| alarm.describe(&|_| "Cleo".into()));
     assert_eq!(
@@ -80,7 +80,7 @@ fn changed_score_is_not_shown_even_if_it_cannot_be_compared() {
     ];
     for (dodge, claim) in dodges {
         let lie = forge(&world.forge(raise_cleo), dodge);
-        let Report { tournament, check } = world.report_on(lie, None);
+        let Report { tournament, check, .. } = world.report_on(lie, None);
         assert_eq!(tournament, world.report().tournament);
         assert!(check.is_computed && !check.is_final && check.claims.contains(&claim), "{check:?}");
     }
@@ -159,7 +159,7 @@ fn played_tournament_cannot_be_cancelled() {
     plead_restore(&mut lie);
     let mut held = world.dossier().clone();
     held.merge(&dossier(lie));
-    let Report { tournament, check } = world.audit(held.clone()).report(None).unwrap();
+    let Report { tournament, check, .. } = world.audit(held.clone()).report(None).unwrap();
     assert_eq!((tournament, check.is_final), (world.report().tournament, false));
     assert_eq!(World::started().audit(held).report(None), None, "a restore has undone the rolls");
 }
@@ -204,7 +204,7 @@ fn extreme_records_are_audited_without_a_panic() {
             add_ruling(record, roll, freed(STRANGER, line));
         });
         let signed = lie.as_signed();
-        let Report { tournament, check } = world.report_on(lie, None);
+        let Report { tournament, check, .. } = world.report_on(lie, None);
         assert!(!check.alarms.is_empty() || !check.claims.is_empty());
         for shown in [signed, tournament] {
             assert_eq!(shown.standings().len(), shown.scores.len());

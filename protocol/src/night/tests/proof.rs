@@ -50,7 +50,7 @@ impl Played {
 fn export_proves_its_places_only_with_the_signed_rolls() {
     let played = Played::new();
     let verify = |rolls| played.verify(played.record.clone(), 0, rolls);
-    let Report { tournament, check } = verify(played.rolls(&[1, 2, 3])).unwrap();
+    let Report { tournament, check, .. } = verify(played.rolls(&[1, 2, 3])).unwrap();
     assert_eq!(tournament.standings(), played.record.as_signed().standings());
     assert_eq!((tournament.scores.len(), check.is_final, check.alarms), (2, true, vec![]));
     for (rounds, error) in [
@@ -65,7 +65,7 @@ fn export_proves_its_places_only_with_the_signed_rolls() {
     }
     let mut other_dice = played.rolls(&[1, 2, 3]);
     let total = other_dice[0].claim.dice.total();
-    other_dice[0].claim.dice = crate::craps::Dice::new(1, if total == 2 { 2 } else { 1 }).unwrap();
+    other_dice[0].claim.dice = Dice::new(1, if total == 2 { 2 } else { 1 }).unwrap();
     let mut renumbered = played.rolls(&[2]);
     renumbered[0].claim.round = Round(1);
     for rolls in [other_dice, renumbered] {

@@ -344,6 +344,7 @@ impl World {
             Action::Readmit(key) => chain.banned.retain(|player| self::key(*player) != *key),
             Action::CallLastHand
             | Action::CancelLastHand
+            | Action::RestartBetting
             | Action::DeclineRebuy(_)
             | Action::TopUp { .. } => panic!("unexpected {action:?}"),
         }

@@ -12,6 +12,8 @@ use crate::wire::{Hash, encode};
 
 /// The most throws of a roll-off. Two players tie in all of them once in 10¹⁵ nights.
 const ROLL_OFF_THROWS: usize = 16;
+/// The share of the starting score from which an amount is big. It is the fair terms' line maximum.
+const BIG_PERCENT: u128 = 15;
 
 /// A player's figures for the next roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -24,6 +26,21 @@ pub struct Position {
     pub limit: u64,
     /// Whether the player can get a place.
     pub has_place: bool,
+    /// Whether the player has not bet on any come-out so far.
+    pub is_new: bool,
+}
+
+/// How much of a score is on the table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Risk {
+    /// The stake, or little more.
+    Usual,
+    /// More than the stake, and at least 15 % of the starting score or half of the player's own.
+    Big,
+    /// The whole score.
+    AllIn,
 }
 
 impl Position {
@@ -71,10 +88,41 @@ impl Tournament {
     /// Returns a player's figures. While the table `has_point`, a latecomer has missed the current
     /// come-out too.
     pub fn position(&self, key: &str, has_point: bool) -> Position {
-        let entry = || self.entry(self.played.saturating_add(has_point.into()));
-        let result = self.score(key).unwrap_or_else(entry);
+        let come_outs = self.played.saturating_add(has_point.into());
+        let result = self.score(key).unwrap_or_else(|| self.entry(come_outs));
         let has_place = self.has_place(result) && !self.banned.contains(key);
-        Position { result, limit: result.limit(self.stake()), has_place }
+        let is_new = result.skipped >= come_outs;
+        Position { result, limit: result.limit(self.stake()), has_place, is_new }
+    }
+
+    /// Classifies the chips that a player with this `score` has `on_table`.
+    pub fn risk(&self, score: i64, on_table: u64) -> Risk {
+        if score > 0 && on_table >= score.unsigned_abs() {
+            Risk::AllIn
+        } else if self.is_big(score, on_table) {
+            Risk::Big
+        } else {
+            Risk::Usual
+        }
+    }
+
+    /// Whether an `amount` that is bet, won or lost is [big](Risk::Big) for this `score`.
+    pub(super) fn is_big(&self, score: i64, amount: u64) -> bool {
+        let is_big_for_all = u128::from(amount) * 100 >= u128::from(self.chips) * BIG_PERCENT;
+        amount > self.stake() && (is_big_for_all || i128::from(amount) * 2 >= score.into())
+    }
+
+    /// Returns the keys of the players in first place. It is cheaper than the
+    /// [`standings`](Self::standings).
+    pub fn leaders(&self) -> Vec<String> {
+        let placed = self
+            .scores
+            .iter()
+            .filter(|(key, result)| self.has_place(**result) && !self.banned.contains(*key));
+        let best = placed.clone().map(|(_, result)| result.score).max();
+        let tied = placed.filter(|(_, result)| Some(result.score) == best).map(|(key, _)| key);
+        let best_throws = tied.clone().map(|key| self.roll_off(key)).max().unwrap_or_default();
+        tied.filter(|key| self.roll_off(key) == best_throws).cloned().collect()
     }
 
     /// Returns the part of the stake that a player has yet to bet on the next roll. `line` is their

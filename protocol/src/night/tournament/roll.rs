@@ -21,7 +21,8 @@ pub struct Roll {
     pub(in crate::night) ends_last_hand: bool,
     /// The players who had a seat at a come-out, or whose bets won or lost.
     pub(in crate::night) turns: BTreeMap<String, Turn>,
-    pass: Option<Outcome>,
+    pub(super) shooter: Option<String>,
+    pub(super) pass: Option<Outcome>,
     dont_pass: Option<Outcome>,
 }
 
@@ -62,6 +63,7 @@ impl Roll {
     /// Settles the roll in progress at `table`.
     pub(in crate::night) fn settle(table: &mut Table, dice: Dice) -> Self {
         let mut turns = stakes(table);
+        let shooter = table.shooter().map(|player| PeerId(player.0).to_string());
         let settlement = table.settle(dice, Moment::default());
         let (rules, point) = (table.rules(), settlement.point_before);
         for bet in &settlement.resolved {
@@ -79,6 +81,7 @@ impl Roll {
             ends_come_out: settlement.point_after.is_none(),
             ends_last_hand: settlement.seven_out && table.is_last_hand(),
             turns: turns.collect(),
+            shooter,
             pass: rules.outcome(Bet::Pass, point, dice),
             dont_pass: rules.outcome(Bet::DontPass, point, dice),
         }

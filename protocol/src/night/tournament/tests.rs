@@ -1,4 +1,5 @@
 mod fair;
+mod story;
 
 use std::println;
 

@@ -64,7 +64,7 @@ impl Service {
         let (mut game, origin) = self.game_with_state(reader, host).await?;
         self.checker.follow(host);
         let night = NightId { host, started: BlockTime(game.started_ms) };
-        let Some(Report { tournament, check, .. }) = self.checker.report(night) else {
+        let Some(Report { tournament, check, awards, .. }) = self.checker.report(night) else {
             return Ok(game);
         };
         // The program's own scores are a moment newer than their check.
@@ -73,7 +73,7 @@ impl Service {
             let (started_ms, tournament) = (game.started_ms, Some(tournament));
             game.apply(&NightResults { started_ms, tournament, ..NightResults::default() });
         }
-        game.score_check = Some(check);
+        (game.score_check, game.awards) = (Some(check), awards);
         Ok(game)
     }
 

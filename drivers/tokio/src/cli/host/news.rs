@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::game::page::word;
-use super::game::{plan, room, scores, tournament};
+use super::game::{honours, plan, room, scores, tournament};
 use super::key_requests::KeyRequests;
 use super::received::Reports;
 use super::signal;
@@ -182,7 +182,7 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
         lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
         lines.extend(standings::lines(now, Period::Tonight));
         lines.extend(tournament::winner(now));
-        lines.extend(scores::lines(now));
+        lines.extend(standings::verdict(now, Period::Tonight));
         if now.score_check.is_some() {
             lines.push("To save a proof of the places, type: standings --export FILE.night".into());
         }
@@ -191,5 +191,6 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
             lines.push("For a rematch with equal chips, type: again --equal-chips".into());
         }
     }
+    lines.extend(before.and_then(|before| honours::rematch_news(before, now)));
     lines
 }

@@ -10,7 +10,7 @@ use std::slice::{from_mut, from_ref};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::{Check, NightResults};
+use bitcraps_host::api::night::{Award, Check, NightResults};
 use bitcraps_host::api::{
     CauseCode, Code, GameView, HistoryQuery, RankView, RequestError, StandingsView, parse_peer,
 };
@@ -23,10 +23,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::game::text::local_time;
-use super::game::{find, scores, tournament};
+use super::game::{find, honours, scores, tournament};
 use crate::cli::args::game::Standings;
 use crate::cli::exit::Usage;
-use crate::cli::output::{aside, grouped, signed};
+use crate::cli::output::{aside, grouped, listed, signed};
 use crate::cli::session::{Session, timeline};
 
 const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
@@ -79,6 +79,8 @@ struct Report<'a> {
     overall: Option<&'a StandingsView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     score_check: Option<&'a Check>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    awards: &'a [Award],
 }
 
 /// The origin of a game's view.
@@ -159,7 +161,10 @@ fn text(game: &GameView, period: Period) -> String {
 
 /// Returns the lines about a tournament's scores that follow the [`lines`] of `period`.
 pub(crate) fn verdict(game: &GameView, period: Period) -> Vec<String> {
-    if period == Period::Tonight { scores::lines(game) } else { Vec::new() }
+    match period {
+        Period::Tonight => [honours::awards(game), scores::lines(game)].concat(),
+        Period::Overall => Vec::from_iter(honours::wins(game).map(|wins| format!("Wins: {wins}."))),
+    }
 }
 
 /// Names the nights whose record on this computer is missing, unfinished or not checked.
@@ -334,7 +339,7 @@ async fn print_nights(session: &Session, game: GameView, csv: Option<usize>) -> 
             let best = best.map(|row| format!("{} {}", name(game, row), signed(row.net)));
             let best = if is_scored(&game.tonight) {
                 tournament::leaders(game).map(|(names, score)| {
-                    format!("{}, score {}", names.join(" and "), tournament::score(score))
+                    format!("{}, score {}", listed(&names), tournament::score(score))
                 })
             } else {
                 best
@@ -359,6 +364,7 @@ impl<'a> Report<'a> {
             tonight: wanted(Period::Tonight),
             overall: wanted(Period::Overall),
             score_check: wanted(Period::Tonight).and(game.score_check.as_ref()),
+            awards: if periods.contains(&Period::Tonight) { &game.awards } else { &[] },
         }
     }
 }

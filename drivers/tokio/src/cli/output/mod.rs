@@ -136,6 +136,14 @@ pub(crate) fn padded(text: &str, width: usize) -> String {
     text + &" ".repeat(gap)
 }
 
+/// Joins names as a sentence does: `anna, ben and cleo`.
+pub(crate) fn listed(names: &[&str]) -> String {
+    match names {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => names.concat(),
+    }
+}
+
 /// Formats a grouped number with a noun, which gets an `s` unless the number is 1: `1,200 chips`.
 pub(crate) fn quantity(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(number), if number == 1 { "" } else { "s" })

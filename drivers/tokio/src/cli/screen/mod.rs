@@ -20,6 +20,7 @@ mod theme;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
+use bitcraps_host::api::night::REMATCH;
 use bitcraps_host::api::{CauseCode, ChatRequest, HostedSummary};
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use crossterm::event::{Event, EventStream, KeyEventKind};
@@ -220,6 +221,11 @@ impl App {
                 let Some(table) = self.table else { return Ok(false) };
                 let payload = Payload::Say(ChatRequest::at(table, text));
                 self.submitter.act(Action { id, label: "your message".into(), payload });
+            }
+            Request::Rematch { id, host } => {
+                let message = ChatRequest { table: None, peer: Some(host), text: REMATCH.into() };
+                let label = "your request for a rematch".into();
+                self.submitter.act(Action { id, label, payload: Payload::Say(message) });
             }
             Request::Visit(table) => {
                 self.night = night::feed::Feed::start(self.session.client.clone(), table);

@@ -128,6 +128,11 @@ pub(super) enum Request {
         id: u64,
         text: String,
     },
+    /// Ask this host for another tournament.
+    Rematch {
+        id: u64,
+        host: String,
+    },
     /// Switch to a table, or to the table picker.
     Visit(Option<u32>),
     Redraw,
@@ -437,6 +442,12 @@ impl Screen {
     pub(super) fn say(&mut self, text: &str) -> Request {
         self.last_id += 1;
         Request::Say { id: self.last_id, text: text.to_owned() }
+    }
+
+    pub(super) fn ask_for_rematch(&mut self, host: String) -> Request {
+        self.last_id += 1;
+        self.show_info("you have asked the host for a rematch");
+        Request::Rematch { id: self.last_id, host }
     }
 
     pub(super) fn skip(&mut self, label: String, shooter: String) -> Request {

@@ -141,3 +141,113 @@ fn restore_that_undoes_a_roll_starts_the_scores_again() {
     assert_eq!(night.director.wanted_roll(&night.scene), Some((TableId(0), FIRST_ROUND)));
     assert_eq!(night.director.tournament().unwrap().played, 0);
 }
+
+/// Returns a tournament in which only Anna has yet to bet, and the betting time of 20 s has begun.
+fn anna_reads() -> Night {
+    let mut night = Night::tournament();
+    for player in ["ben", "cleo"] {
+        night.seat(player).line = 10;
+    }
+    night.table().betting_ends_ms = Some(night.scene.now_ms + 20_000);
+    night
+}
+
+#[test]
+fn betting_time_restarts_for_a_first_stake_and_only_for_90_seconds() {
+    let mut night = anna_reads();
+    let restarts = (1..=200).filter(|_| night.wait(1_000) == [Action::RestartBetting]);
+    assert_eq!(Vec::from_iter(restarts), [15, 30, 45, 60, 75, 90]);
+    night.restart();
+    assert_eq!(night.tick(), NOTHING, "a restart of the host adds no time");
+}
+
+#[test]
+fn betting_time_restarts_while_the_games_time_is_ahead() {
+    let mut night = anna_reads();
+    night.scene.block_ms = 5_000_000;
+    night.table().betting_ends_ms = Some(5_020_000);
+    assert_eq!([0, 14_000, 1_000].map(|ms| night.wait(ms).len()), [0, 0, 1]);
+}
+
+#[test]
+fn betting_time_restarts_only_for_a_page_that_has_never_bet_and_is_there() {
+    let cases: [fn(&mut Night); 8] = [
+        |night| night.seat("anna").line = -10,
+        |night| night.seat("anna").is_ready = true,
+        |night| night.seat("anna").is_away = true,
+        |night| night.seat("anna").is_page = Some(false),
+        |night| night.member("anna").is_player = false,
+        |night| night.table().has_point = true,
+        |night| night.table().rules.window_ms = 1_000,
+        |night| _ = night.play(1).scores.insert("anna".into(), Score::default()),
+    ];
+    for (index, change) in cases.into_iter().enumerate() {
+        let mut night = anna_reads();
+        change(&mut night);
+        assert_eq!(night.wait(15_000), NOTHING, "case {index}");
+    }
+    let mut latecomer = anna_reads();
+    latecomer.play(3);
+    assert_eq!(latecomer.wait(15_000), [Action::RestartBetting]);
+}
+
+#[test]
+fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays() {
+    for (input, expected) in [(Input::Tick, &[Action::Resume][..]), (Input::HostPaused, &[])] {
+        let mut night = anna_reads();
+        night.scene.now_ms += 15_000;
+        let actions = night.director.handle(&night.scene, Input::Tick).unwrap();
+        assert_eq!(actions, [Action::RestartBetting]);
+        night.table().is_paused = true;
+        night.table().betting_ends_ms = None;
+        night.restart();
+        assert_eq!(night.send(input), expected);
+    }
+}
+
+/// Ends the tournament with these scores of Anna and Ben.
+fn finish(night: &mut Night, scores: [i64; 2]) {
+    let results = scores.map(|score| Score { score, ..Score::default() });
+    night.play(6).scores = ["anna", "ben"].map(String::from).into_iter().zip(results).collect();
+    assert_eq!(night.tick(), [Action::Close]);
+}
+
+fn begin_next_night(night: &mut Night) {
+    night.scene.started_ms += 1;
+    night.scene.table = Some(Table { round: 1, ..Table::default() });
+    night.tick();
+}
+
+#[test]
+fn wins_add_up_across_nights_and_the_latest_winner_holds_the_crown() {
+    let mut night = Night::tournament();
+    for scores in [[600, 400], [500, 500], [400, 600], [300, 700]] {
+        finish(&mut night, scores);
+        begin_next_night(&mut night);
+        night.restart();
+    }
+    let plan = night.director.plan(&night.scene);
+    assert_eq!(plan.wins, [("anna".into(), 2), ("ben".into(), 3)].into());
+    assert_eq!(plan.holders, ["ben".into()].into());
+    night.scene.members.remove("ben");
+    let plan = night.director.plan(&night.scene);
+    assert_eq!((plan.wins.len(), plan.holders.len()), (1, 0), "a forgotten member is not shown");
+}
+
+#[test]
+fn only_a_player_of_the_closed_tournament_can_ask_for_a_rematch() {
+    let mut night = Night::tournament();
+    let ask = |night: &mut Night, player: &str| {
+        assert_eq!(night.send(Input::RematchRequested(player.into())), NOTHING);
+        Vec::from_iter(night.director.plan(&night.scene).rematch)
+    };
+    night.play(1).scores.insert("anna".into(), Score::default());
+    assert_eq!(ask(&mut night, "anna"), [""; 0], "the table is open");
+    finish(&mut night, [600, 400]);
+    assert_eq!(ask(&mut night, "cleo"), [""; 0]);
+    assert_eq!(ask(&mut night, "ben"), ["ben"]);
+    night.restart();
+    assert_eq!(ask(&mut night, "ben"), ["ben"]);
+    begin_next_night(&mut night);
+    assert_eq!(ask(&mut night, "ben"), [""; 0]);
+}

@@ -211,7 +211,7 @@ impl<'a> Driver<'a> {
             let tick_at = self.pace.deadline();
             let input = tokio::select! {
                 Some((table, input)) = chat.recv() => {
-                    if table == self.table { input } else { Input::Tick }
+                    if table.is_none_or(|table| table == self.table) { input } else { Input::Tick }
                 }
                 Some(PendingNightRequest { request, reply }) = requests.next() => {
                     self.pace.on_activity(Instant::now());
@@ -523,6 +523,13 @@ impl<'a> Driver<'a> {
         }
     }
 
+    /// Submits both before it awaits either, so that they usually share a block.
+    async fn pause_and_resume(&self) -> anyhow::Result<()> {
+        let table = self.table;
+        self.client.submit(OperationRequest::Pause { table }, false).await?;
+        execute(&self.client, OperationRequest::Resume { table }).await.map(drop)
+    }
+
     fn announcers(&mut self) -> impl Iterator<Item = &mut Announcer> {
         self.term_announcers.iter_mut().chain([
             &mut self.plan_announcer,
@@ -543,6 +550,14 @@ impl<'a> Driver<'a> {
             Action::CancelLastHand => OperationRequest::CancelLastHand { table },
             Action::Pause => OperationRequest::Pause { table },
             Action::Resume => OperationRequest::Resume { table },
+            Action::RestartBetting => {
+                tracing::info!("restarting the betting time for a player's first stake");
+                if let Err(error) = self.pause_and_resume().await {
+                    tracing::debug!(%error, "the betting time was not restarted");
+                }
+                self.running.night().take_pause(table);
+                return;
+            }
             Action::DeclineRebuy(player) => OperationRequest::Decline { player },
             Action::TopUp { player, amount } => OperationRequest::Grant { player, amount },
             Action::Unseat(player) => {

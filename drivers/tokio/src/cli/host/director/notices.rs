@@ -9,6 +9,7 @@ use bitcraps_host::api::night::{BACK, BREAK};
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::Notice;
+use bitcraps_protocol::night::REMATCH;
 use bitcraps_protocol::night::director::Input;
 use tokio::sync::mpsc;
 
@@ -31,8 +32,11 @@ pub(super) fn activity(handle: &Handle) -> mpsc::Receiver<()> {
     })
 }
 
-/// Returns the players' requests with their tables. Counts the chat's `lines`.
-pub(super) fn requests(handle: &Handle, lines: Arc<AtomicUsize>) -> mpsc::Receiver<(u32, Input)> {
+/// Returns the players' requests, with the table if they come from its chat. Counts its `lines`.
+pub(super) fn requests(
+    handle: &Handle,
+    lines: Arc<AtomicUsize>,
+) -> mpsc::Receiver<(Option<u32>, Input)> {
     let (request, requests) = mpsc::channel(MAX_REQUESTS);
     handle.subscribe(move |notice| {
         if let Notice::Said { room: Room::Table(table), line } = notice {
@@ -40,10 +44,14 @@ pub(super) fn requests(handle: &Handle, lines: Arc<AtomicUsize>) -> mpsc::Receiv
             let text = line.words.trim();
             let player = || line.from.to_string();
             if text.eq_ignore_ascii_case(BREAK) {
-                let _ = request.try_send((table.0, Input::BreakRequested(player())));
+                let _ = request.try_send((Some(table.0), Input::BreakRequested(player())));
             } else if text.eq_ignore_ascii_case(BACK) {
-                let _ = request.try_send((table.0, Input::PlayRequested(player())));
+                let _ = request.try_send((Some(table.0), Input::PlayRequested(player())));
             }
+        } else if let Notice::Said { room: Room::Peer(_), line } = notice
+            && line.words.trim().eq_ignore_ascii_case(REMATCH)
+        {
+            let _ = request.try_send((None, Input::RematchRequested(line.from.to_string())));
         }
         if request.is_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::link::Link;
 use super::plan::{LOBBY, TOURNAMENT_REST, hold, is_tournament_resting};
-use super::{scores, tournament};
+use super::{honours, scores, tournament};
 use crate::cli::output::grouped;
 use crate::cli::output::words::short;
 
@@ -29,7 +29,10 @@ pub(crate) struct Condition {
     pub(crate) link: Option<Link>,
     #[serde(skip_serializing_if = "Option::is_none")]
     score_check: Option<Check>,
-    /// The same verdict, as labels and texts.
+    /// The keys of the players who have asked for a rematch.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    rematch: Vec<String>,
+    /// The same verdict, the wins and the requests for a rematch, as labels and texts.
     #[serde(skip)]
     verdict: Vec<(&'static str, String)>,
 }
@@ -92,6 +95,7 @@ impl Condition {
             players: if is_open { players(game, table) } else { Vec::new() },
             link: game.invitation.as_ref().map(Link::of),
             score_check: game.score_check.clone(),
+            rematch: game.plan.iter().flat_map(|plan| plan.rematch.clone()).collect(),
             verdict: verdict(game),
         }
     }
@@ -183,6 +187,8 @@ fn verdict(game: &GameView) -> Vec<(&'static str, String)> {
     rows.extend(scores::summary(game).map(|summary| ("scores", summary)));
     let claims = scores::claims(game);
     rows.extend(claims.iter().map(|claim| ("scores", format!("On the host's word: {claim}"))));
+    rows.extend(honours::wins(game).map(|wins| ("wins", wins)));
+    rows.extend(honours::rematch(game).map(|asking| ("rematch", asking)));
     rows
 }
 

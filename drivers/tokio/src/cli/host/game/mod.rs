@@ -2,6 +2,7 @@
 
 pub(crate) mod condition;
 pub(crate) mod find;
+pub(crate) mod honours;
 pub(crate) mod link;
 pub(crate) mod page;
 pub(crate) mod plan;

@@ -81,7 +81,7 @@ fn has_scores(game: &GameView) -> bool {
     game.tonight.players.iter().any(|row| row.score.is_some())
 }
 
-fn name(game: &GameView, key: &str) -> String {
+pub(super) fn name(game: &GameView, key: &str) -> String {
     let row = game.overall.players.iter().find(|row| row.player.peer == key);
     row.map_or_else(|| short(key), |row| row.player.called.as_str()).to_owned()
 }

@@ -9,7 +9,7 @@ use bitcraps_protocol::craps::Bet;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::{Instant, sleep};
 
-use crate::cli::output::{grouped, signed};
+use crate::cli::output::{grouped, listed, signed};
 
 /// The time after which a removal from a tournament's table is taken for a ban.
 const READMISSION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,7 +66,7 @@ pub(crate) fn winner(game: &GameView) -> Option<String> {
     let verb = if names.len() == 1 { "wins the tournament" } else { "share first place" };
     let mut first = game.tonight.players.iter().filter(|row| row.place == Some(1));
     let how = if first.any(|row| !row.roll_off.is_empty()) { ", after a roll-off" } else { "" };
-    Some(format!("{} {verb} with {}{how}", names.join(" and "), score(best)))
+    Some(format!("{} {verb} with {}{how}", listed(&names), score(best)))
 }
 
 /// Returns the sentence about a tournament that has closed. Without the host's record, a guest's

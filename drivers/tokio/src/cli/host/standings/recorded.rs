@@ -29,12 +29,12 @@ pub(super) fn complete(data_dir: &DataDir, games: &mut [GameView]) {
             own = results.tournament.as_ref();
         }
         let report = records.iter().find(|night| is_record_of(night, game)).and_then(report);
-        if let Some(Report { tournament, check, .. }) = report
+        if let Some(Report { tournament, check, awards, .. }) = report
             && !(check.alarms.is_empty() && own.is_some_and(|own| is_ahead(own, &tournament)))
         {
             let tournament = Some(tournament);
             game.apply(&NightResults { started_ms, tournament, ..NightResults::default() });
-            game.score_check = Some(check);
+            (game.score_check, game.awards) = (Some(check), awards);
         }
         game.rank_players();
     }

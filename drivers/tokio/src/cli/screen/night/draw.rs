@@ -180,6 +180,7 @@ fn standings(
     let other = if period == Period::Tonight { "overall" } else { "tonight" };
     let again = match screen.night.can_play_again() {
         true => vec![("a", "play again"), ("e", "play again with equal chips")],
+        false if screen.night.host_for_rematch().is_some() => vec![("a", "ask for a rematch")],
         false => Vec::new(),
     };
     let exit = if screen.night.has_host_stopped { ("q", "quit") } else { ("Esc", "back") };

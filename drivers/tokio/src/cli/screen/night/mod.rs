@@ -24,7 +24,7 @@ use self::position::Position;
 use self::stake::KeyGuard;
 use super::model::{Game, Mode, Request, Screen};
 use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
-use crate::cli::host::game::{plan, tournament};
+use crate::cli::host::game::{honours, plan, tournament};
 use crate::cli::host::standings::{self, Period};
 use crate::cli::output::quantity;
 use crate::cli::output::seat::who;
@@ -44,6 +44,8 @@ pub(super) struct Night {
     rematch: Option<GameView>,
     /// Whether this node's account hosts the game.
     is_host: bool,
+    /// Whether the account has played in the tournament that has closed.
+    may_ask_for_rematch: bool,
     /// Whether the player has had a seat on this visit, so that standing up is not undone.
     has_come: bool,
     /// Approved re-buys that `game` does not show yet. The chain would pay one twice.
@@ -106,6 +108,12 @@ impl Night {
         self.is_host && latest.is_some_and(|game| game.table_name.is_none())
     }
 
+    /// Returns the host's key, while this account can ask for a rematch.
+    fn host_for_rematch(&self) -> Option<&str> {
+        let game = self.game.as_ref()?;
+        (self.may_ask_for_rematch && self.rematch.is_none()).then_some(&game.host.peer)
+    }
+
     pub(super) fn are_breaks_off(&self) -> bool {
         self.game.as_ref().is_some_and(plan::are_breaks_off)
     }
@@ -137,6 +145,7 @@ impl Screen {
     pub(super) fn show_night(&mut self, game: Option<GameView>, own: &str) {
         if let Some(now) = &game {
             self.night.is_host = now.host.peer == own;
+            self.night.may_ask_for_rematch = honours::may_ask_for_rematch(now, own);
             let before = self.night.game.as_ref();
             let mut news = news(before, now, own);
             news.extend(before.and_then(|before| tournament::round_news(before, now)));
@@ -291,6 +300,10 @@ impl Screen {
                     "playing again",
                     NightRequest::Rematch { lobby: true, equal_chips },
                 ))
+            }
+            Page::Standings { .. } if code == KeyCode::Char('a') => {
+                let host = self.night.host_for_rematch()?.to_owned();
+                Some(self.ask_for_rematch(host))
             }
             Page::Standings { period, first } => {
                 let game = self.night.game.as_ref();

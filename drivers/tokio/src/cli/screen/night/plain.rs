@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_host::api::night::REMATCH;
 use bitcraps_host::api::{GameView, OperationRequest};
 use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
@@ -20,8 +21,9 @@ use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
 use crate::cli::host::game::condition::Condition;
 use crate::cli::host::game::text::news;
-use crate::cli::host::game::{scores, tournament};
+use crate::cli::host::game::{honours, scores, tournament};
 use crate::cli::host::{game, standings};
+use crate::cli::output::words::short;
 use crate::cli::output::{aside, grouped, seat};
 use crate::cli::session::Session;
 
@@ -203,7 +205,11 @@ pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str)
         aside(&outcome);
     }
     if game.table_name.is_none() {
-        scores::lines(&game).iter().for_each(|line| aside(line));
+        honours::awards(&game).iter().chain(&scores::lines(&game)).for_each(|line| aside(line));
+        let own = session.client.status().await.map(|status| status.peer).unwrap_or_default();
+        if honours::may_ask_for_rematch(&game, &own) {
+            aside(&format!("To ask for a rematch: bitcraps chat {} {REMATCH}", short(host)));
+        }
     }
     let GameView { night, table, table_name, .. } = game;
     aside(&match table_name {

@@ -425,3 +425,24 @@ fn rounds_standings_and_the_winner_follow_the_score() {
     assert_eq!(winner([-5, 60]), "bert wins the tournament with 60");
     assert_eq!(winner([60, 60]), "anna and bert share first place with 60");
 }
+
+#[test]
+fn closed_tournament_shows_the_awards_and_offers_a_rematch() {
+    let mut closed = night(6, [-5, 60]);
+    (closed.round, closed.table_name) = (None, None);
+    let awards = json!([{"key": BERT.to_string(), "type": "big_win", "value": 50}]);
+    closed.awards = serde_json::from_value(awards).unwrap();
+    let host = closed.host.peer.clone();
+    let mut screen = screen(shooting(&Fixture::new()), closed);
+    press(&mut screen, "s");
+    let shown = picture(&screen);
+    assert!(shown.contains("Award for bert. Big win: 50 on one roll."), "{shown}");
+    assert!(shown.contains("ask for a rematch"), "{shown}");
+    let request = press(&mut screen, "a");
+    assert!(matches!(&request, Some(Request::Rematch { host: asked, .. }) if *asked == host));
+}
+
+#[test]
+fn three_names_are_listed_with_a_comma() {
+    assert_eq!(crate::cli::output::listed(&["ben", "cleo", "nora"]), "ben, cleo and nora");
+}
