@@ -48,7 +48,7 @@ export class NightState extends EventTarget {
   #hasAsked = false;
   /** Runs while the scores in the notices may lack the latest roll. */
   #scoring = 0;
-  #rematchPoll = 0;
+  #polls = 0;
 
   /** @param {import('../table/game.js').Game} game */
   constructor(game) {
@@ -203,7 +203,7 @@ export class NightState extends EventTarget {
   async askForRematch() {
     if (!this.#record) throw new Error('there is no night');
     await this.#game.node.askForRematch(this.#record.host);
-    this.#pollForRematch();
+    void this.#pollForRematch();
   }
 
   /** Asks who is offline if the roll for which the player is ready does not come. @param {number} round */
@@ -211,14 +211,15 @@ export class NightState extends EventTarget {
     setTimeout(() => this.#game.seat?.round === round && this.terms?.offline && void this.refresh(), SLOW_ROLL_MS);
   }
 
-  #pollForRematch() {
-    const [record, until] = [this.#record, performance.now() + REMATCH_WAIT_MS];
-    clearInterval(this.#rematchPoll);
-    this.#rematchPoll = window.setInterval(() => {
-      const isOver = record !== this.#record || record?.night.is_open || performance.now() > until;
-      if (isOver) clearInterval(this.#rematchPoll);
-      else if (!document.hidden && this.#occasion) void this.refresh();
-    }, REMATCH_POLL_MS);
+  /** Polls, once the host's program has responded about the closed table. A request may take longer than the interval. */
+  async #pollForRematch() {
+    const [record, number, until] = [this.#record, ++this.#polls, performance.now() + REMATCH_WAIT_MS];
+    for (;;) {
+      await sleep(REMATCH_POLL_MS);
+      if (number !== this.#polls || record !== this.#record || !this.#occasion || performance.now() > until) return;
+      if (document.hidden || !this.#response) continue;
+      await this.refresh();
+    }
   }
 
   #awaitNotice() {
@@ -243,7 +244,7 @@ export class NightState extends EventTarget {
     if (occasion !== this.#occasion) {
       this.#occasion = occasion;
       if (occasion) void this.refresh();
-      if (occasion && !night?.is_open && this.#record?.tournament) this.#pollForRematch();
+      if (occasion && !night?.is_open && this.#record?.tournament) void this.#pollForRematch();
     }
     if (this.firstRound === this.#firstRound) return;
     this.#firstRound = this.firstRound;
@@ -306,7 +307,7 @@ export class NightState extends EventTarget {
 
   /** @param {NightRecord} record @param {NightTerms} terms */
   #adopt(record, terms) {
-    this.#response = record.night.is_open ? '' : JSON.stringify(terms);
+    this.#response = !record.night.is_open && terms.closed ? JSON.stringify(terms) : '';
     // A closed table has no goal, but its last roll is still on screen.
     this.#terms = record.night.is_open ? terms : { ...terms, goal: this.#terms?.goal ?? null };
     record.leadMs = terms.lead_ms ?? 0;
