@@ -47,7 +47,7 @@ impl Director {
             }
             Input::HostPaused => {
                 self.tonight.hold = None;
-                self.tonight.first_stakes.yield_pause();
+                self.tonight.first_stakes.yield_pause(scene.now_ms);
             }
             Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
                 if table.is_some() && self.tournament().is_some() =>

@@ -495,12 +495,12 @@ impl Director {
     }
 
     fn follow_first_stakes(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let Tonight { first_stakes, hold, results, .. } = &mut self.tonight;
-        if hold.is_some() {
-            first_stakes.yield_pause();
-            return None;
+        let Tonight { first_stakes, hold, contest, results, .. } = &mut self.tonight;
+        let tournament = results.tournament.as_ref()?;
+        if !table.is_paused && (hold.is_some() || contest.lobby == Lobby::Waiting) {
+            first_stakes.yield_pause(scene.now_ms);
         }
-        first_stakes.follow(results.tournament.as_ref()?, scene, table)
+        first_stakes.follow(tournament, scene, table)
     }
 
     fn follow_goal(&mut self, table: &Table) -> Option<Action> {
@@ -541,12 +541,12 @@ impl Director {
     pub fn plan(&self, scene: &Scene) -> NightPlan {
         let mut plan = self.terms(scene);
         let is_member = |key: &String| scene.members.contains_key(key);
-        let closed =
-            self.results().rev().take(COUNTED_NIGHTS).filter(|night| night.closed.is_some());
-        // The scores of a table that has just closed may lack its last rolls.
-        let finished = closed
-            .filter_map(|night| night.tournament.as_ref())
-            .filter(|scores| scores.played > 0 && (scores.has_ended || scores.is_over()));
+        let finished = self.results().rev().take(COUNTED_NIGHTS).filter_map(|night| {
+            let scores = night.tournament.as_ref()?;
+            // The scores of a table that has just closed may lack its last rolls.
+            let has_ended_early = night.closed.is_some() && scores.has_ended && scores.played > 0;
+            (scores.is_over() || has_ended_early).then_some(scores)
+        });
         for (age, scores) in finished.enumerate() {
             for key in scores.leaders().into_iter().filter(is_member) {
                 if age == 0 {

@@ -102,9 +102,10 @@ impl Night {
             Action::Pause => self.table().is_paused = true,
             Action::Resume => self.table().is_paused = false,
             Action::RestartBetting => {
-                let now_ms = self.scene.now_ms.max(self.scene.block_ms);
-                let table = self.table();
-                table.betting_ends_ms = Some(now_ms + table.rules.window_ms);
+                // The block comes five seconds before the end, even if its time is ahead.
+                let block_ms = self.table().betting_ends_ms.unwrap() - 5_000;
+                self.scene.block_ms = block_ms;
+                self.table().betting_ends_ms = Some(block_ms + self.table().rules.window_ms);
             }
             Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,
             Action::TopUp { player, amount } => {

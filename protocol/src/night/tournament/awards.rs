@@ -53,7 +53,7 @@ pub enum AwardKind {
     HotShooter,
     /// The come-outs won in a row.
     Streak,
-    /// The come-outs after which the player was first.
+    /// The come-outs after which the player was first, and ahead of somebody.
     FrontRunner,
     /// The come-outs played on Don't pass.
     Contrarian,

@@ -106,6 +106,8 @@ impl Story {
         let before = tournament.clone();
         tournament.add_roll(roll);
         let leaders = tournament.leaders();
+        // Nobody leads while everybody is level.
+        let has_leader = !leaders.is_empty() && leaders.len() < tournament.scores.len();
         self.round = Some(roll.round);
         self.changes.clear();
         // An excluded player who returns starts afresh.
@@ -122,7 +124,7 @@ impl Story {
             let totals = self.totals.entry(key.clone());
             totals.or_insert(Totals { start, missed: old.missed, won: 0, lost: 0 }).add(change);
             let feats = self.feats.entry(key.clone()).or_insert_with(|| Feats::new(old.score));
-            feats.add_roll(key, roll, change, now.score, leaders.contains(key));
+            feats.add_roll(key, roll, change, now.score, has_leader && leaders.contains(key));
 
             let (key, amount) = (key.clone(), change.bets.unsigned_abs());
             if change.missed > 0 {
@@ -138,8 +140,7 @@ impl Story {
             }
         }
         self.events = busts;
-        let is_shared_by_all = leaders.len() == tournament.scores.len();
-        if !leaders.is_empty() && !is_shared_by_all && leaders != before.leaders() {
+        if has_leader && leaders != before.leaders() {
             self.events.push(StoryEvent::Lead { keys: leaders });
         }
         self.events.extend(big);

@@ -16,7 +16,7 @@ use super::words::{any_chips, chips};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
-  bitcraps host friday --buy-in 500 --fair          # three rounds, and a winner in 20 minutes
+  bitcraps host friday --buy-in 500 --fair          # three rounds, and a winner
   bitcraps host --approve --private --bots 2 --min 5 --as anna
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run

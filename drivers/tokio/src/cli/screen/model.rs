@@ -446,7 +446,7 @@ impl Screen {
 
     pub(super) fn ask_for_rematch(&mut self, host: String) -> Request {
         self.last_id += 1;
-        self.show_info("you have asked the host for a rematch");
+        self.show_info("asking the host for a rematch");
         Request::Rematch { id: self.last_id, host }
     }
 

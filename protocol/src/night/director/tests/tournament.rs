@@ -199,10 +199,51 @@ fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays(
         let actions = night.director.handle(&night.scene, Input::Tick).unwrap();
         assert_eq!(actions, [Action::RestartBetting]);
         night.table().is_paused = true;
-        night.table().betting_ends_ms = None;
+        // Resuming restarts the betting time.
+        night.table().betting_ends_ms = Some(night.scene.now_ms + 20_000);
         night.restart();
         assert_eq!(night.send(input), expected);
     }
+}
+
+#[test]
+fn pause_of_a_restart_that_arrives_after_a_crash_is_resumed() {
+    let mut night = anna_reads();
+    night.scene.now_ms += 15_000;
+    night.director.handle(&night.scene, Input::Tick).unwrap();
+    night.restart();
+    night.seat("anna").line = 10;
+    assert_eq!(night.tick(), NOTHING);
+    night.table().is_paused = true;
+    assert_eq!(night.tick(), [Action::Resume]);
+}
+
+#[test]
+fn restart_undoes_no_pause_that_is_on_its_way() {
+    let mut night = anna_reads();
+    night.scene.now_ms += 15_000;
+    assert_eq!([night.send(Input::HostPaused), night.wait(1_000)], [NOTHING, NOTHING]);
+
+    let mut night = anna_reads();
+    night.scene.now_ms += 15_000;
+    assert_eq!(night.ask_for_break("ben"), [Action::Pause]);
+
+    let mut night = Night::new(Settings::default());
+    night.member("anna").is_player = true;
+    night.table().betting_ends_ms = Some(night.scene.now_ms + 20_000);
+    night.scene.now_ms += 15_000;
+    let actions = night.send(Input::TournamentChosen(Some(2)));
+    assert!(!actions.contains(&Action::RestartBetting), "{actions:?}");
+    assert!(night.table().is_paused && night.director.lobby() == Lobby::Waiting);
+}
+
+#[test]
+fn long_betting_time_is_not_restarted_beyond_the_limit() {
+    let mut night = anna_reads();
+    night.table().rules.window_ms = 80_000;
+    night.table().betting_ends_ms = Some(night.scene.now_ms + 80_000);
+    let restarts = (1..=200).filter(|_| night.wait(1_000) == [Action::RestartBetting]);
+    assert_eq!(Vec::from_iter(restarts), [75]);
 }
 
 /// Ends the tournament with these scores of Anna and Ben.

@@ -73,6 +73,18 @@ fn awards_differ_where_they_can_and_state_what_happened() {
 }
 
 #[test]
+fn players_who_stay_level_never_lead() {
+    let (mut game, mut story) = (Game::new(1), Story::default());
+    for stake in [10, 25, 50] {
+        (1..=8).for_each(|player| game.bet(player, Bet::Pass, stake));
+        throw(&mut game, &mut story, 3, 4);
+        assert!(!story.events.iter().any(|event| matches!(event, StoryEvent::Lead { .. })));
+    }
+    let awards = story.awards(&game.tournament);
+    assert!(awards.iter().all(|award| award.kind != AwardKind::FrontRunner), "{awards:?}");
+}
+
+#[test]
 fn totals_add_up_leaders_are_first_and_everybody_gets_an_award() {
     for seed in 0..40 {
         let mut rng = Rng::new([seed; 32]);

@@ -523,10 +523,18 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Submits both before it awaits either, so that they usually share a block.
-    async fn pause_and_resume(&self) -> anyhow::Result<()> {
-        let table = self.table;
-        self.client.submit(OperationRequest::Pause { table }, false).await?;
+    /// Pauses and resumes the table, without waiting between the two.
+    async fn restart_betting(&mut self) -> anyhow::Result<()> {
+        let (table, link) = (self.table, self.running.night());
+        // The host has paused the table since the scene was read.
+        if link.take_pause(table) {
+            return Ok(Box::pin(self.step(Input::HostPaused)).await?);
+        }
+        tracing::info!("restarting the betting time for a player's first stake");
+        let paused = self.client.submit(OperationRequest::Pause { table }, false).await;
+        // This one was not the host's. A later one is, and stays for the next step.
+        link.take_pause(table);
+        paused?;
         execute(&self.client, OperationRequest::Resume { table }).await.map(drop)
     }
 
@@ -551,11 +559,9 @@ impl<'a> Driver<'a> {
             Action::Pause => OperationRequest::Pause { table },
             Action::Resume => OperationRequest::Resume { table },
             Action::RestartBetting => {
-                tracing::info!("restarting the betting time for a player's first stake");
-                if let Err(error) = self.pause_and_resume().await {
+                if let Err(error) = self.restart_betting().await {
                     tracing::debug!(%error, "the betting time was not restarted");
                 }
-                self.running.night().take_pause(table);
                 return;
             }
             Action::DeclineRebuy(player) => OperationRequest::Decline { player },

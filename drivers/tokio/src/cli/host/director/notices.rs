@@ -50,6 +50,8 @@ pub(super) fn requests(
             }
         } else if let Notice::Said { room: Room::Peer(_), line } = notice
             && line.words.trim().eq_ignore_ascii_case(REMATCH)
+            // Any peer can send this, so half of the queue stays free for the table.
+            && request.capacity() > MAX_REQUESTS / 2
         {
             let _ = request.try_send((None, Input::RematchRequested(line.from.to_string())));
         }

@@ -23,7 +23,6 @@ use crate::cli::host::game::condition::Condition;
 use crate::cli::host::game::text::news;
 use crate::cli::host::game::{honours, scores, tournament};
 use crate::cli::host::{game, standings};
-use crate::cli::output::words::short;
 use crate::cli::output::{aside, grouped, seat};
 use crate::cli::session::Session;
 
@@ -208,7 +207,7 @@ pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str)
         honours::awards(&game).iter().chain(&scores::lines(&game)).for_each(|line| aside(line));
         let own = session.client.status().await.map(|status| status.peer).unwrap_or_default();
         if honours::may_ask_for_rematch(&game, &own) {
-            aside(&format!("To ask for a rematch: bitcraps chat {} {REMATCH}", short(host)));
+            aside(&format!("To ask for a rematch: bitcraps chat {host} {REMATCH}"));
         }
     }
     let GameView { night, table, table_name, .. } = game;
