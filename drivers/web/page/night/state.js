@@ -93,7 +93,8 @@ export class NightState extends EventTarget {
   get terms() {
     const record = this.record ?? this.#closed;
     const terms = record && (this.#terms ?? this.#announcedFor(record));
-    return terms && record.report ? { ...terms, tournament: record.tournament } : terms;
+    // A host that signs records also takes requests for a rematch, and leaves out an empty list.
+    return terms && record.report ? { rematch: [], ...terms, tournament: record.tournament } : terms;
   }
 
   /** The terms and scores, if the night is a tournament. */
