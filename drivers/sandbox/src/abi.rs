@@ -13,7 +13,7 @@ use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
 use dlmalloc::GlobalDlmalloc;
 
-use crate::{Control, Input, Output, Pace, Sandbox};
+use crate::{Control, Input, NightView, Options, Output, Pace, Sandbox};
 
 #[global_allocator]
 static HEAP: GlobalDlmalloc = GlobalDlmalloc;
@@ -23,6 +23,8 @@ struct Instance {
     output: Vec<u8>,
     link: LinkId,
     sandbox: Option<Sandbox>,
+    /// The tournament as the script has it.
+    night: Option<NightView>,
 }
 
 struct Global(UnsafeCell<Instance>);
@@ -35,6 +37,7 @@ static INSTANCE: Global = Global(UnsafeCell::new(Instance {
     output: Vec::new(),
     link: LinkId(0),
     sandbox: None,
+    night: None,
 }));
 
 /// Returns the instance. Each export calls this once and returns before another export is called.
@@ -79,12 +82,13 @@ pub extern "C" fn output_link() -> f64 {
     instance().link.0 as f64
 }
 
-/// Starts a network from the 32 random bytes in the input buffer.
+/// Starts a network from the 32 random bytes in the input buffer. `is_tournament` is 0 or 1.
 #[unsafe(no_mangle)]
-pub extern "C" fn start(now: f64, unix_ms: f64) {
+pub extern "C" fn start(now: f64, unix_ms: f64, is_tournament: u32) {
     let instance = instance();
     let seed = instance.input[..].try_into().expect("a seed has 32 bytes");
-    instance.sandbox = Some(Sandbox::new(seed, time(now), unix_ms as u64));
+    let options = Options { is_tournament: is_tournament != 0, ..Options::default() };
+    instance.sandbox = Some(Sandbox::start(seed, time(now), unix_ms as u64, options));
 }
 
 /// Dials a validator from the page.
@@ -120,6 +124,26 @@ pub extern "C" fn control(now: f64, validator: usize, what: usize) -> u32 {
 pub extern "C" fn pace(now: f64, roll_pause_ms: u32, needs_visitor: u32) {
     let pace = Pace { roll_pause_ms, needs_visitor: needs_visitor != 0 };
     instance().sandbox().handle(time(now), Input::Paced(pace));
+}
+
+/// Asks the house for another tournament.
+#[unsafe(no_mangle)]
+pub extern "C" fn rematch() {
+    instance().sandbox().request_rematch();
+}
+
+/// Returns 1 if the tournament has changed since the last call, and otherwise 0. The output is then
+/// its [`NightView`] as JSON.
+#[unsafe(no_mangle)]
+pub extern "C" fn night() -> u32 {
+    let Instance { sandbox, night, output, .. } = instance();
+    let latest = sandbox.as_ref().and_then(Sandbox::night);
+    if latest == night.as_ref() {
+        return 0;
+    }
+    *night = latest.cloned();
+    *output = serde_json::to_vec(night).expect("a night is plain data");
+    1
 }
 
 /// Returns the next action: 0 (none), 1 (send the output on a link), 2 (close a link), 3 (the

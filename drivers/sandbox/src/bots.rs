@@ -1,12 +1,12 @@
 //! Three bots, which play with or without the visitor. They pass the dice until a seated visitor
-//! has had them, and wait while the visitor bets.
+//! has had them, and wait while the visitor bets. In a tournament, `rivals.rs` decides for them.
 
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bitcraps_protocol::chain::{Operation, SignedTransaction};
+use bitcraps_protocol::chain::{Operation, SignedTransaction, TableId};
 use bitcraps_protocol::craps::{Bet, Chips, Moment, Phase, Player, Table};
-use bitcraps_protocol::identity::Address;
+use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::BlockTime;
@@ -17,7 +17,7 @@ use crate::wallet::Wallet;
 
 /// The page marks a bet with its player's initial, where a number would look like an amount.
 const NAMES: [&str; BOTS] = ["Ada-bot", "Ben-bot", "Cy-bot"];
-const BOTS: usize = 3;
+pub(crate) const BOTS: usize = 3;
 const LINE_BET: Chips = Chips(10);
 /// The bets from which a bot draws one for each roll. It skips one that is not available.
 const OTHER_BETS: [(&str, u64); 8] = [
@@ -39,7 +39,8 @@ const MAX_REST_BLOCKS: u64 = 3_600;
 pub struct Pace {
     /// The least time between the start of a round and a bot's throw, in milliseconds.
     pub roll_pause_ms: u32,
-    /// Whether they start a hand only while the visitor is at the table, which saves CPU time.
+    /// Whether they start a hand only while the visitor is at the table, which saves CPU time. In
+    /// a tournament, they then do not play at all.
     pub needs_visitor: bool,
 }
 
@@ -61,6 +62,10 @@ impl Bots {
         self.wallets.iter().map(Wallet::address)
     }
 
+    pub(crate) const fn peer(&self, bot: usize) -> PeerId {
+        self.wallets[bot].address().peer
+    }
+
     pub(crate) fn latest_transactions(&self) -> impl Iterator<Item = &SignedTransaction> {
         self.wallets.iter().flat_map(Wallet::latest_transactions)
     }
@@ -72,9 +77,26 @@ impl Bots {
         let mut transactions = Vec::new();
         for bot in 0..BOTS {
             let operations = self.decide(bot, node, table, time);
-            transactions.extend(self.wallets[bot].sign(node, operations));
+            transactions.extend(self.sign(bot, node, operations));
         }
         transactions
+    }
+
+    pub(crate) fn sign(
+        &mut self,
+        bot: usize,
+        node: &Node,
+        operations: Vec<Operation>,
+    ) -> Vec<SignedTransaction> {
+        self.wallets[bot].sign(node, operations)
+    }
+
+    /// Returns the operations with which a bot takes its name and a seat.
+    pub(crate) fn sit(&self, bot: usize, node: &Node, table: TableId) -> Vec<Operation> {
+        let name = Text::new(NAMES[bot]).expect("a short name");
+        let is_named = node.state().name(&self.peer(bot)).is_some();
+        let rename = (!is_named).then_some(Operation::SetName { name });
+        rename.into_iter().chain([Operation::Sit { table }]).collect()
     }
 
     fn decide(
@@ -84,14 +106,12 @@ impl Bots {
         table: &Table,
         time: BlockTime,
     ) -> Vec<Operation> {
-        let peer = self.wallets[bot].address().peer;
+        let peer = self.peer(bot);
         let player = Player(peer.0);
         let round = table.round();
         let Phase::Betting { opened } = table.phase() else { return vec![] };
         let Some(seat) = table.seats().iter().find(|it| it.player == player && !it.leaving) else {
-            let name = Text::new(NAMES[bot]).expect("a short name");
-            let rename = node.state().name(&peer).is_none().then_some(Operation::SetName { name });
-            return rename.into_iter().chain([Operation::Sit { table: TABLE }]).collect();
+            return self.sit(bot, node, TABLE);
         };
         let has_visitor = table
             .seats()
@@ -138,7 +158,7 @@ impl Bots {
         place(table, player, bet, Chips(amount), Chips(chips.0.saturating_sub(LINE_BET.0)))
     }
 
-    fn is_bot(&self, player: Player) -> bool {
+    pub(crate) fn is_bot(&self, player: Player) -> bool {
         self.addresses().any(|address| Player(address.peer.0) == player)
     }
 }

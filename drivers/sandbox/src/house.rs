@@ -1,4 +1,5 @@
-//! The house: opens the table, invites the visitor, and pays buy-ins and re-buys.
+//! The house: opens the table, invites the visitor, and pays buy-ins and re-buys. In a tournament,
+//! `night.rs` decides for it once the table is open.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec;
@@ -6,9 +7,10 @@ use alloc::vec::Vec;
 
 use bitcraps_api::ticket::{GroupPass, GroupTicket, Invitation, Ticket};
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
-use bitcraps_protocol::chain::{Operation, SignedTransaction, State, TableId, rules};
+use bitcraps_protocol::chain::{Operation, SignedTransaction, State, TableAction, TableId, rules};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_protocol::identity::{Address, ProofOfWork};
+use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
+use bitcraps_protocol::night::fair_rules;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{List, Text};
@@ -49,16 +51,70 @@ impl House {
         self.phase
     }
 
-    pub(crate) fn act(&mut self, node: &Node, bots: &Bots) -> Vec<SignedTransaction> {
+    pub(crate) const fn peer(&self) -> PeerId {
+        self.pass.host
+    }
+
+    pub(crate) const fn keypair(&self) -> &Keypair {
+        self.wallet.keypair()
+    }
+
+    pub(crate) fn latest_transactions(&self) -> &[SignedTransaction] {
+        self.wallet.latest_transactions()
+    }
+
+    pub(crate) fn is_busy(&self, node: &Node) -> bool {
+        self.wallet.is_pending(node)
+    }
+
+    /// Returns whether the chain can roll dice, and notes the end of the key generation.
+    pub(crate) fn can_open(&mut self, node: &Node) -> bool {
         let state = node.state();
-        if state.rules() < rules::NEWEST || state.meta().dice_key.is_none() {
-            return Vec::new();
-        }
-        if self.phase == Phase::KeyGeneration {
+        let has_dice = state.rules() >= rules::NEWEST && state.meta().dice_key.is_some();
+        if has_dice && self.phase == Phase::KeyGeneration {
             self.phase = Phase::Opening;
         }
+        has_dice
+    }
+
+    /// Runs the open table.
+    pub(crate) fn act(&mut self, node: &Node, bots: &Bots) -> Vec<SignedTransaction> {
+        if !self.can_open(node) {
+            return Vec::new();
+        }
         let mut operations = self.opening(node);
-        operations.extend(self.grants(state, bots));
+        operations.extend(self.grants(node.state(), bots));
+        self.sign(node, operations)
+    }
+
+    /// Begins a night in the lobby of a new table with the fair limits.
+    pub(crate) fn open_tournament(&mut self, node: &Node, bots: &Bots) -> Vec<SignedTransaction> {
+        let state = node.state();
+        let mut operations = Vec::new();
+        // An attempt that expired halfway may have left a table.
+        let left = state.tables().find(|(_, entry)| entry.owner == self.peer());
+        let table = left.map_or(state.meta().next_table, |(table, _)| table);
+        if left.is_none() {
+            operations.extend(open_table(fair_rules(Rules::default(), BUY_IN.0)));
+        }
+        operations.push(Operation::Manage { table, action: TableAction::Pause { paused: true } });
+        operations.push(GameOperation::StartNight { table, buy_in: BUY_IN }.into());
+        operations.extend(self.admissions(node, bots));
+        self.sign(node, operations)
+    }
+
+    /// Returns the invitation and the bots' first buy-ins, as far as they are missing.
+    pub(crate) fn admissions(&self, node: &Node, bots: &Bots) -> Vec<Operation> {
+        let newcomers = bots.addresses().filter(|bot| node.state().account(&bot.peer).is_none());
+        let grants = newcomers.map(|player| GameOperation::Grant { player, amount: BUY_IN }.into());
+        grants.chain(self.invitation(node)).collect()
+    }
+
+    pub(crate) fn sign(
+        &mut self,
+        node: &Node,
+        operations: Vec<Operation>,
+    ) -> Vec<SignedTransaction> {
         self.wallet.sign(node, operations)
     }
 
@@ -86,27 +142,30 @@ impl House {
     fn opening(&self, node: &Node) -> Vec<Operation> {
         let state = node.state();
         let host = &self.pass.host;
-        let name = |name| Text::new(name).expect("a short name");
         let mut operations = vec![];
         if state.table(TABLE).is_none() {
-            operations.push(Operation::SetName { name: name("Casino") });
-            let rules = Rules::default();
-            operations.push(Operation::OpenTable { name: name("Sandbox"), rules, bank: BANK });
+            operations.extend(open_table(Rules::default()));
         }
         if state.game(host).is_none() {
             operations.push(GameOperation::StartNight { table: TABLE, buy_in: BUY_IN }.into());
         }
-        if state.invitation(host).is_none() {
-            let terms = InvitationTerms {
-                key: self.pass.keypair().peer(),
-                buy_in: BUY_IN,
-                places: 1,
-                expires: node.header().time.plus_millis(INVITATION_MS),
-                needs_approval: false,
-            };
-            operations.push(GameOperation::Invite(terms).into());
-        }
+        operations.extend(self.invitation(node));
         operations
+    }
+
+    /// Returns the invitation with the visitor's one place, unless it exists.
+    fn invitation(&self, node: &Node) -> Option<Operation> {
+        if node.state().invitation(&self.pass.host).is_some() {
+            return None;
+        }
+        let terms = InvitationTerms {
+            key: self.pass.keypair().peer(),
+            buy_in: BUY_IN,
+            places: 1,
+            expires: node.header().time.plus_millis(INVITATION_MS),
+            needs_approval: false,
+        };
+        Some(GameOperation::Invite(terms).into())
     }
 
     fn grants(&self, state: &State, bots: &Bots) -> impl Iterator<Item = Operation> {
@@ -121,4 +180,12 @@ impl House {
         let players = bots.addresses().filter(is_short).chain(requests);
         players.map(|player| GameOperation::Grant { player, amount: BUY_IN }.into())
     }
+}
+
+fn open_table(rules: Rules) -> [Operation; 2] {
+    let name = |name| Text::new(name).expect("a short name");
+    [
+        Operation::SetName { name: name("Casino") },
+        Operation::OpenTable { name: name("Sandbox"), rules, bank: BANK },
+    ]
 }

@@ -8,6 +8,7 @@
 //!  page/worker.js ─► abi.rs (wasm32 only) ─► Sandbox ─► World: nodes, disks, links, event queue
 //!                                              ├──────► Faults: the visitor's controls
 //!                                              ├──────► House and bots
+//!                                              ├──────► Night: the director of their tournament
 //!                                              └──────► Trace: the journals and diagnostics
 //! ```
 
@@ -19,6 +20,9 @@ mod bots;
 mod disk;
 mod faults;
 mod house;
+mod night;
+mod rivals;
+mod schedule;
 mod trace;
 mod wallet;
 mod world;
@@ -45,6 +49,9 @@ pub use crate::bots::Pace;
 use crate::faults::Faults;
 pub use crate::faults::{Control, NotOfferedError, ValidatorState, ValidatorView};
 use crate::house::House;
+use crate::night::Night;
+pub use crate::night::NightView;
+use crate::rivals::Rivals;
 use crate::trace::Trace;
 pub use crate::trace::{
     Conviction, Failure, MAX_VIEWS, Outcome, Share, TracedView, TracedVote, VoteKind,
@@ -69,6 +76,8 @@ pub struct Sandbox {
     faults: Faults,
     house: House,
     bots: Bots,
+    /// `None` at the open table.
+    night: Option<Night>,
     trace: Trace,
     /// The caller's clock minus the world's.
     skipped: Duration,
@@ -78,6 +87,27 @@ pub struct Sandbox {
     /// The latest [`Update::Network`].
     network: Option<NetworkView>,
     outputs: VecDeque<Output>,
+}
+
+/// The choices for a new [`Sandbox`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Options {
+    /// Whether the house runs short tournaments, instead of one open table with re-buys.
+    pub is_tournament: bool,
+    /// Creates the validators' nodes.
+    pub start_node: StartNode,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            is_tournament: false,
+            start_node: |setup, now, records| {
+                Node::new(setup, now, records).expect("the journal is intact")
+            },
+        }
+    }
 }
 
 /// An input from the page. The page numbers its links.
@@ -206,15 +236,19 @@ pub enum Phase {
 }
 
 impl Sandbox {
-    /// Starts a new network. All keys, delays and bets derive from `seed`.
+    /// Starts a new network with the default [`Options`].
     pub fn new(seed: [u8; 32], now: Time, unix_ms: u64) -> Self {
-        Self::with_nodes(seed, now, unix_ms, |setup, now, records| {
-            Node::new(setup, now, records).expect("the journal is intact")
-        })
+        Self::start(seed, now, unix_ms, Options::default())
     }
 
     /// Like [`new`](Self::new), with nodes that `start_node` creates.
     pub fn with_nodes(seed: [u8; 32], now: Time, unix_ms: u64, start_node: StartNode) -> Self {
+        Self::start(seed, now, unix_ms, Options { start_node, ..Options::default() })
+    }
+
+    /// Starts a new network. All keys, delays and bets derive from `seed`.
+    pub fn start(seed: [u8; 32], now: Time, unix_ms: u64, options: Options) -> Self {
+        let Options { is_tournament, start_node } = options;
         let rng = Rng::new(seed);
         let bots = Bots::new(&rng);
         let house = House::new(&rng);
@@ -225,6 +259,7 @@ impl Sandbox {
             faults: Faults::default(),
             house,
             bots,
+            night: is_tournament.then(|| Night::new(Rivals::new(&rng))),
             skipped: Duration::ZERO,
             played: Height(0),
             played_at: now,
@@ -269,8 +304,8 @@ impl Sandbox {
     ) -> Result<(), NotOfferedError> {
         self.catch_up(now);
         self.faults.apply(&mut self.world, validator, control)?;
-        // The only copy of a bot's transaction may have been with that validator.
-        for transaction in self.bots.latest_transactions() {
+        // The only copy of one of their transactions may have been with that validator.
+        for transaction in self.bots.latest_transactions().chain(self.house.latest_transactions()) {
             for validator in 0..VALIDATORS {
                 self.world.submit(validator, Command::Submit(transaction.clone()));
             }
@@ -278,6 +313,18 @@ impl Sandbox {
         self.read_reports();
         self.publish_network();
         Ok(())
+    }
+
+    /// Asks the house for another tournament. This has no effect until the table has closed.
+    pub fn request_rematch(&mut self) {
+        if let Some(night) = &mut self.night {
+            night.request_rematch();
+        }
+    }
+
+    /// Returns the latest tournament, once the first has opened.
+    pub fn night(&self) -> Option<&NightView> {
+        self.night.as_ref()?.view()
     }
 
     /// Returns the next output.
@@ -347,8 +394,13 @@ impl Sandbox {
         }
         self.played = height;
         self.played_at = now;
-        let mut transactions = self.house.act(node, &self.bots);
-        transactions.extend(self.bots.act(node, self.world.wall_clock()));
+        let transactions = match &mut self.night {
+            Some(night) => night.act(&self.world, node, &mut self.house, &mut self.bots),
+            None => {
+                let of_house = self.house.act(node, &self.bots);
+                [of_house, self.bots.act(node, self.world.wall_clock())].concat()
+            }
+        };
         if let Some(ticket) = self.house.take_ticket(node) {
             self.outputs.push_back(Output::Update(Update::Ticket(ticket)));
             // Receipts then name their signers as the panel does.
@@ -359,6 +411,9 @@ impl Sandbox {
         }
         for transaction in transactions {
             self.world.submit(validator, Command::Submit(transaction));
+        }
+        if let Some(dossier) = self.night.as_ref().and_then(Night::dossier) {
+            self.world.publish(dossier);
         }
     }
 

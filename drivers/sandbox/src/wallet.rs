@@ -45,6 +45,16 @@ impl Wallet {
         self.identity.address
     }
 
+    pub(crate) const fn keypair(&self) -> &Keypair {
+        &self.identity.keypair
+    }
+
+    /// Whether the latest batch is neither final nor expired.
+    pub(crate) fn is_pending(&self, node: &Node) -> bool {
+        let nonce = node.state().account(&self.address().peer).unwrap_or_default().nonce;
+        self.pending.is_some_and(|(last, until)| nonce < last && node.header().height < until)
+    }
+
     /// Returns the latest batch, which may be final already.
     pub(crate) fn latest_transactions(&self) -> &[SignedTransaction] {
         &self.latest
@@ -59,7 +69,7 @@ impl Wallet {
         let Identity { keypair, address: sender } = &self.identity;
         let header = node.header();
         let Some(account) = node.state().account(&sender.peer) else { return Vec::new() };
-        if self.pending.is_some_and(|(last, until)| account.nonce < last && header.height < until) {
+        if self.is_pending(node) {
             return Vec::new();
         }
         let expires = Height(header.height.0 + LIFETIME);

@@ -14,6 +14,7 @@ use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice, Record};
 use bitcraps_protocol::identity::{Address, Epoch};
 use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::night::Dossier;
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -173,6 +174,21 @@ impl World {
         let Some(node) = &mut self.machines[validator].node else { return };
         let _ = node.submit(self.now, command);
         self.execute(validator);
+    }
+
+    /// Gives a signed record to each reachable validator that lacks it, as after a restart.
+    pub(crate) fn publish(&mut self, dossier: &Dossier) {
+        for validator in 0..VALIDATORS {
+            let Machine { node: Some(node), is_cut_off: false, .. } = &mut self.machines[validator]
+            else {
+                continue;
+            };
+            let record = dossier.latest();
+            if node.night_records(record.night).is_none_or(|held| held.latest() != record) {
+                node.add_night_records(self.now, dossier).expect("the house has signed it");
+                self.execute(validator);
+            }
+        }
     }
 
     pub(crate) const fn now(&self) -> Time {

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod show;
+mod tournament;
 mod visit;
 
 use std::collections::BTreeSet;

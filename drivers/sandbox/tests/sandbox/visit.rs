@@ -15,8 +15,8 @@ use bitcraps_protocol::simulation::Simulation;
 use bitcraps_protocol::testing::shared_verification;
 use bitcraps_protocol::time::Time;
 use bitcraps_sandbox::{
-    Control, Input, NetworkView, Output, Pace, Sandbox, StartNode, TracedView, Update, VALIDATORS,
-    ValidatorState,
+    Control, Input, NetworkView, Options, Output, Pace, Sandbox, StartNode, TracedView, Update,
+    VALIDATORS, ValidatorState,
 };
 use bitcraps_web::{Happened, Page, Setup};
 use serde_json::{Value, json};
@@ -71,15 +71,31 @@ impl Visit {
         visit
     }
 
+    /// Starts a tournament, and seats the visitor.
+    pub(crate) fn tournament(seed: u64) -> Self {
+        let mut options = Options::default();
+        (options.is_tournament, options.start_node) = (true, START_NODE);
+        let sandbox = Sandbox::start(rng(seed).bytes32(), Time::ZERO, UNIX_MS, options);
+        let mut visit = Self::of(sandbox, seed);
+        visit.pace(Pace { roll_pause_ms: ROLL_PAUSE_MS, needs_visitor: false });
+        visit.join();
+        visit
+    }
+
     /// Starts a network, which has no dice key yet. Its bots wait for the visitor.
     pub(crate) fn starting(seed: u64) -> Self {
         let bytes = rng(seed).bytes32();
+        // One seed runs exactly the page's nodes.
+        let sandbox = match seed {
+            7 => Sandbox::new(bytes, Time::ZERO, UNIX_MS),
+            _ => Sandbox::with_nodes(bytes, Time::ZERO, UNIX_MS, START_NODE),
+        };
+        Self::of(sandbox, seed)
+    }
+
+    fn of(sandbox: Sandbox, seed: u64) -> Self {
         let mut visit = Self {
-            // One seed runs exactly the page's nodes.
-            sandbox: match seed {
-                7 => Sandbox::new(bytes, Time::ZERO, UNIX_MS),
-                _ => Sandbox::with_nodes(bytes, Time::ZERO, UNIX_MS, START_NODE),
-            },
+            sandbox,
             now: Time::ZERO,
             updates: Vec::new(),
             views: BTreeMap::new(),
