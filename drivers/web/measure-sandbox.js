@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * Measures the sandbox in Chromium on Linux, with the panel open: `node measure-sandbox.js [ROLLS]`. It prints a table.
+ * Measures the sandbox in Chromium on Linux: `node measure-sandbox.js [ROLLS [TOURNAMENTS]]`. It times whole tournaments,
+ * and then prints a table for that many rolls at the open table, with the panel open.
  *
  * DevTools cannot throttle a worker. So the slow run stops the page's whole process for three quarters of every 20 ms,
  * which slows down the page and the validators alike.
@@ -11,14 +12,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, readdir } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
 import { launch, renderersOf } from './tests/browser.js';
-import { WIDE, arrive, sees } from './tests/people.js';
-import { Site, enter, isOffered, play } from './tests/sandbox.js';
+import { PATIENCE, WIDE, arrive } from './tests/people.js';
+import { Site, enter, isOffered, play, playTournament, screenOf, showsRoll } from './tests/sandbox.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const ROLLS = Number(process.argv[2] ?? 20);
-const STARTS = 5;
+const TOURNAMENTS = Number(process.argv[3] ?? 5);
+/** The podium, once it has revealed the first place. */
+const WINNER = '#closing[data-reveal="0"] #closing-podium [data-place="1"]';
 /** A program of its own, whose timing does not depend on this one's event loop. */
 const THROTTLE = `
   const send = (signal) => process.argv.slice(1).forEach((id) => { try { process.kill(Number(id), signal); } catch {} });
@@ -88,7 +92,7 @@ async function measure(site, isThrottled) {
     const ids = await renderersOf(browser);
     throttle = isThrottled && spawn(process.execPath, ['-e', THROTTLE, ...ids.map(String)]);
     const opened = performance.now();
-    await page.goto(site.link);
+    await page.goto(site.tableLink);
     await isOffered(page);
     const startMs = performance.now() - opened;
     await enter(page);
@@ -121,27 +125,37 @@ async function measure(site, isThrottled) {
   }
 }
 
-/** Times from writing the site until an untouched page shows a verified roll. The browser is already open. */
-async function timeFirstRoll() {
+/** Runs the sandbox's command, and plays a tournament with prompt taps. The browser is already open. */
+async function timeTournament() {
   const browser = await launch();
+  const page = await browser.newPage({ viewport: WIDE });
+  page.setDefaultTimeout(PATIENCE);
+  const began = performance.now();
+  const server = spawn('python3', [fileURLToPath(new URL('../sandbox/site', import.meta.url)), '--port', '0']);
   try {
-    const began = performance.now();
-    const site = await Site.start();
-    try {
-      const page = await arrive(browser, site.link, WIDE);
-      await sees(page, 1);
-      return performance.now() - began;
-    } finally {
-      await site.close();
-    }
+    const [output] = await once(server.stdout, 'data');
+    await page.goto(/http:\S+/.exec(String(output))?.[0] ?? '');
+    const phone = await screenOf(page, 'phone');
+    const timed = (/** @type {Promise<unknown>} */ step) => step.then(() => performance.now() - began);
+    let rolls = 0;
+    const [firstRoll] = await Promise.all([
+      timed(showsRoll(phone, 1)),
+      playTournament(phone, (round) => (rolls = round)),
+    ]);
+    const tv = await screenOf(page, 'tv');
+    return { firstRoll, winner: await timed(tv.locator(WINNER).waitFor()), rolls };
   } finally {
+    server.kill();
     await browser.close();
   }
 }
 
-const firstRolls = [];
-for (let count = 0; count < STARTS; count += 1) firstRolls.push(await timeFirstRoll());
-console.log(`From the command to a verified roll: ${spread(firstRolls)} (${STARTS} starts)\n`);
+const runs = [];
+for (let count = 0; count < TOURNAMENTS; count += 1) runs.push(await timeTournament());
+console.log(`From the command to a verified roll: ${spread(runs.map(({ firstRoll }) => firstRoll))}`);
+console.log(`From the command to the winner: ${spread(runs.map(({ winner }) => winner))}`);
+console.log(`Rolls in each tournament: ${runs.map(({ rolls }) => rolls).join(', ')}\n`);
+if (!ROLLS) process.exit();
 
 const site = await Site.start();
 try {

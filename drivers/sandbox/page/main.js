@@ -1,72 +1,46 @@
 // @ts-check
 /**
- * The entry script of `sandbox.html`. It starts four validators in a worker, and then the ordinary page with their
- * ticket. Imports are relative to the assembled site, in which this directory is `sandbox/` inside the page.
+ * The entry script of `sandbox.html`, which has three uses: the room with the tournament, each of the two screens in
+ * that room's frames, and with `?table` the open table. Imports are relative to the assembled site, in which this
+ * directory is `sandbox/` inside the page.
  *
  * @module
  */
 
 import './isolate.js';
-import { Welcome } from '../join/welcome.js';
-import { ROOT, download } from '../node/origin.js';
-import { localRoutes } from '../node/routes.js';
-import { joinText } from '../text/join.js';
 import { byId, h } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
 import { Network } from './network.js';
-import { Panel } from './panel.js';
+import { showOpenTable } from './open-table.js';
+import { Room } from './room.js';
+import { connectionOf, showScreen } from './screen.js';
 import { rewordPage, words } from './text.js';
-import { Visitor } from './visitor.js';
 
 // `boot.js` reloads the page until this point is reached.
 byId('loading').dataset.started = '';
 byId('loading').hidden = true;
 rewordPage();
 
-const network = new Network();
-const screen = new Welcome();
-const failure = new Sheet('sandbox-failure', words.failure.title);
-failure.addEventListener('close', () => location.reload());
+const connection = connectionOf(window);
+if (connection) showScreen(connection);
+else start(!new URLSearchParams(location.search).has('table'));
 
-localRoutes.push(...network.routes);
-const panel = new Panel(network);
-const visitor = new Visitor(network, () => panel.open());
-network.addEventListener('change', showProgress);
-network.addEventListener('ticket', (event) => openTable(/** @type {CustomEvent<string>} */ (event).detail));
-network.addEventListener('failed', (event) => fail(/** @type {CustomEvent} */ (event).detail));
-// The page's own node then comes from the cache, and loads while the key is generated.
-network.addEventListener('change', () => download(new URL('node.wasm', ROOT)).catch(() => {}), { once: true });
-showProgress();
-network.start();
-
-function showProgress() {
-  screen.show({
-    button: words.progress[network.status?.phase ?? 'loading'],
-    notes: [h('p', {}, joinText.join.oneTab)],
-  });
-}
-
-/** Hands over to the ordinary page, which shows the table without a tap. @param {string} ticket */
-function openTable(ticket) {
-  network.removeEventListener('change', showProgress);
-  const own = byId('entrance');
-  const observer = new MutationObserver(() => {
-    if (byId('entrance') === own) return;
-    observer.disconnect();
-    screen.close();
-  });
-  observer.observe(document.body, { childList: true });
-  history.replaceState(null, '', `#${ticket}`);
-  const stop = (/** @type {unknown} */ error) => fail({ kind: 'download', detail: String(error) });
-  addEventListener('game', (event) => visitor.attach(/** @type {CustomEvent} */ (event).detail).catch(stop));
-  import('../main.js').catch(stop);
+/** Starts four validators in a worker. @param {boolean} isTournament */
+function start(isTournament) {
+  const network = new Network();
+  network.addEventListener('failed', (event) => fail(/** @type {CustomEvent} */ (event).detail));
+  network.start(isTournament);
+  if (isTournament) new Room(network);
+  else showOpenTable(network);
 }
 
 /** @param {import('./network.js').Failure} why */
 function fail({ kind, detail }) {
-  failure.open(
+  const sheet = new Sheet('sandbox-failure', words.failure.title);
+  sheet.addEventListener('close', () => location.reload());
+  sheet.open(
     h('p', {}, words.failure[kind]),
     h('p', { class: 'quiet' }, detail),
-    h('button', { type: 'button', class: 'primary', onclick: () => failure.close() }, words.startOver),
+    h('button', { type: 'button', class: 'primary', onclick: () => sheet.close() }, words.startOver),
   );
 }

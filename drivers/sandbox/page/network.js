@@ -27,14 +27,17 @@ import { clock } from './clock.js';
 /** @typedef {{height: number, votes: [Vote, Vote]}} Conviction */
 /** @typedef {{validator: number, from: number | null, height: number}} Fetched */
 /** @typedef {{reporter: number, validator: number, what: string}} Evidence */
+/** @typedef {import('../../web/types.js').NightTerms} NightTerms */
 /** @typedef {{kind: 'download' | 'browser' | 'trap', detail: string}} Failure */
 /**
  * @typedef {{link: number, dial: number} | {link: number, frame: Uint8Array} | {link: number} |
- *   {validator: number, control: Control} | {speed: number} | {pause: number, rests: boolean}} Request A bare link closes it.
+ *   {validator: number, control: Control} | {speed: number} | {pause: number, rests: boolean} |
+ *   {isTournament: boolean} | {rematch: true}} Request A bare link closes it.
  */
 /**
  * @typedef {{link: number, frame: Uint8Array} | {link: number, isOpen: boolean} | {ticket: string} | {network: Status} |
- *   {view: View} | {evidence: Evidence} | {conviction: Conviction} | {fetched: Fetched} | {failure: Failure}} Report
+ *   {view: View} | {evidence: Evidence} | {conviction: Conviction} | {fetched: Fetched} | {failure: Failure} |
+ *   {night: NightTerms}} Report
  */
 
 export const VALIDATORS = [0, 1, 2, 3];
@@ -42,10 +45,16 @@ const MTU = 65_535;
 /** The module changes no older view. */
 const MAX_VIEWS = 200;
 
-/** Fires `change`, `view` and `control`, and once each `ticket` and `failed`, which have a `detail`. */
+/** Fires `change`, `view`, `night` and `control`, and once `failed`, which has a `detail`. */
 export class Network extends EventTarget {
   /** `null` until the module runs. @type {Status | null} */
   status = null;
+  /** The visitor's invitation, once the table is open. @type {string | null} */
+  ticket = null;
+  /** The house's word on the latest tournament. @type {NightTerms | null} */
+  night = null;
+  /** Whether the visitor has used any control. */
+  wasControlled = false;
   /** The latest views, by epoch and number. A view that changes is a new object. @type {Map<string, View>} */
   views = new Map();
   /** The first evidence of equivocation. @type {Evidence | null} */
@@ -73,6 +82,7 @@ export class Network extends EventTarget {
   #disturbed = new Set();
   /** The pace that the worker has. */
   #pace = '';
+  #hasFailed = false;
 
   /** The validators that wait for the visitor to restart or reconnect them. */
   get down() {
@@ -91,7 +101,8 @@ export class Network extends EventTarget {
     this.dispatchEvent(new Event('change'));
   }
 
-  start() {
+  /** @param {boolean} isTournament */
+  start(isTournament) {
     let hasModules = false;
     try {
       // Only a browser with module workers reads this option.
@@ -104,10 +115,11 @@ export class Network extends EventTarget {
       this.#worker = worker;
       worker.onmessage = (/** @type {MessageEvent<Report[]>} */ { data }) => data.forEach((one) => this.#hear(one));
       // A script that did not load has no message.
-      worker.onerror = ({ message }) => this.#fail({ kind: message ? 'browser' : 'download', detail: message ?? '' });
+      worker.onerror = ({ message }) => this.fail({ kind: message ? 'browser' : 'download', detail: message ?? '' });
       if (!hasModules) throw new Error('no module workers');
+      this.#post({ isTournament });
     } catch (error) {
-      this.#fail({ kind: 'browser', detail: String(error) });
+      this.fail({ kind: 'browser', detail: String(error) });
     }
   }
 
@@ -117,10 +129,23 @@ export class Network extends EventTarget {
       this.recovered = null;
       this.#disturbed.clear();
     } else this.#disturbed.add(validator);
+    this.wasControlled = true;
     this.fetched.delete(validator);
     this.controlledView = [...this.views.values()].at(-1)?.view ?? 0;
     this.#post({ validator, control });
     this.dispatchEvent(new Event('control'));
+  }
+
+  askForRematch() {
+    this.#post({ rematch: true });
+  }
+
+  /** Stops the validators. @param {Failure} detail */
+  fail(detail) {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#worker?.terminate();
+    this.dispatchEvent(new CustomEvent('failed', { detail }));
   }
 
   /** Paces the bots, once the module runs. @param {number} pause Before a throw, in milliseconds. @param {boolean} rests Whether they need the visitor to play. */
@@ -157,10 +182,13 @@ export class Network extends EventTarget {
       this.views.set(`${report.view.epoch}.${report.view.view}`, report.view);
       if (this.views.size > MAX_VIEWS) this.views.delete(this.views.keys().next().value ?? '');
       this.dispatchEvent(new Event('view'));
-    } else if ('ticket' in report) this.dispatchEvent(new CustomEvent('ticket', { detail: report.ticket }));
-    else if ('failure' in report) this.#fail(report.failure);
+    } else if ('night' in report) {
+      this.night = report.night;
+      this.dispatchEvent(new Event('night'));
+    } else if ('failure' in report) this.fail(report.failure);
     else {
       if ('network' in report) this.#follow(report.network);
+      else if ('ticket' in report) this.ticket = report.ticket;
       else if ('conviction' in report) this.conviction = report.conviction;
       else if ('fetched' in report) this.fetched.set(report.fetched.validator, report.fetched);
       else this.evidence ??= report.evidence;
@@ -175,11 +203,5 @@ export class Network extends EventTarget {
       if (is && !was && this.#disturbed.delete(index)) this.recovered = index;
     }
     this.status = status;
-  }
-
-  /** @param {Failure} detail */
-  #fail(detail) {
-    this.#worker?.terminate();
-    this.dispatchEvent(new CustomEvent('failed', { detail }));
   }
 }

@@ -8,7 +8,7 @@
 
 import { say, text } from '../text/format.js';
 import { joinText } from '../text/join.js';
-import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
+import { h, mark, put, redraw, tell } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { Sheet } from '../ui/sheet.js';
 import { SPEEDS } from './clock.js';
@@ -33,7 +33,7 @@ export class Panel {
   #views;
   #tour;
   #shares;
-  #strip = new Strip();
+  #strip;
   #sheet = new Sheet('panel-sheet', words.title, { tall: true });
   #aside = h('aside', { id: 'panel', 'aria-labelledby': 'panel-title', hidden: true });
   #header = h(
@@ -71,32 +71,53 @@ export class Panel {
   #frame = 0;
   #sentence = '';
 
-  /** @param {import('./network.js').Network} network */
-  constructor(network) {
+  /**
+   * @param {import('./network.js').Network} network
+   * @param {object} options
+   * @param {string} options.label The text of the button that opens the panel.
+   * @param {boolean} options.opensIfWide Whether it opens by itself where there is room.
+   * @param {HTMLElement} options.other The link to the sandbox's other game.
+   * @param {(parts: Record<'button' | 'banner' | 'announcer' | 'aside', HTMLElement>) => void} options.place Adds these to the page.
+   * @param {() => void} options.verify Opens the page's check of the latest roll.
+   */
+  constructor(network, { label, opensIfWide, other, place, verify }) {
     this.#network = network;
+    this.#strip = new Strip(label);
     this.#views = new Views(network);
     this.#shares = new Shares(network);
-    this.#tour = new Tour(network, () => this.#conviction.focus());
-    this.#content = this.#build();
-    byId('play').append(this.#announcer);
-    byId('play').after(this.#aside);
+    this.#tour = new Tour(network, () => this.#conviction.focus(), verify);
+    this.#content = this.#build(other);
+    place({ button: this.#strip.button, banner: this.#strip.banner, announcer: this.#announcer, aside: this.#aside });
     this.#strip.button.addEventListener('click', () => this.#show(!this.#isOpen));
     this.#sheet.addEventListener('close', () => this.#draw());
     network.addEventListener('change', () => this.#drawSoon());
     network.addEventListener('view', () => this.#isOpen && this.#drawSoon());
-    wide.addEventListener('change', () => this.#show(wide.matches));
-    this.#show(wide.matches);
+    wide.addEventListener('change', () => this.#show(opensIfWide ? wide.matches : this.#isOpen));
+    this.#show(opensIfWide && wide.matches);
   }
 
   open() {
     this.#show(true);
   }
 
+  /** Opens the panel, and takes a step of its tour. @param {number} step From 0. */
+  take(step) {
+    this.open();
+    this.#tour.take(step);
+    this.#tour.element.querySelectorAll('button')[step]?.focus();
+  }
+
+  /** Closes the panel if it covers the game. */
+  uncover() {
+    if (this.#sheet.isOpen) this.#show(false);
+  }
+
   get #isOpen() {
     return this.#sheet.isOpen || !this.#aside.hidden;
   }
 
-  #build() {
+  /** @param {HTMLElement} other */
+  #build(other) {
     const cards = this.#cards.map((state, index) => {
       const onchange = () => {
         this.#selected = index;
@@ -116,7 +137,7 @@ export class Panel {
       this.#conviction,
       this.#views.element,
       legend(),
-      h('p', { class: 'one-tab' }, joinText.join.oneTab, ' ', sourceLink()),
+      h('p', { class: 'one-tab' }, joinText.join.oneTab, ' ', other, ' ', sourceLink()),
       h(
         'div',
         { class: 'row' },

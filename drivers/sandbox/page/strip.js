@@ -1,12 +1,12 @@
 // @ts-check
 /**
- * What stays in view of the validators during play: a button in the header with their states, and a banner on the rail
+ * What stays in view of the validators during play: a button in the header with their states, and a banner
  * while the network is paused or has no quorum.
  *
  * @module
  */
 
-import { byId, h, mark, redraw, s, tell } from '../ui/dom.js';
+import { h, mark, redraw, s, tell } from '../ui/dom.js';
 import { VALIDATORS } from './network.js';
 import { words } from './text.js';
 
@@ -37,18 +37,12 @@ export const lamp = (look) =>
 export class Strip {
   #parts = VALIDATORS.map(() => h('span'));
   #states = h('i', { class: 'heard' });
-  #banner = h('p', { id: 'no-quorum', hidden: true, 'aria-hidden': 'true' });
-  button = h(
-    'button',
-    { id: 'strip', type: 'button', class: 'bare' },
-    h('b', {}, words.title),
-    this.#states,
-    ...this.#parts,
-  );
+  banner = h('p', { id: 'no-quorum', hidden: true, 'aria-hidden': 'true' });
+  button = h('button', { id: 'strip', type: 'button', class: 'bare' }, this.#states, ...this.#parts);
 
-  constructor() {
-    byId('verified').after(this.button);
-    byId('banner').after(this.#banner);
+  /** @param {string} label */
+  constructor(label) {
+    this.button.prepend(h('b', {}, label));
   }
 
   /** @param {import('./network.js').Status} status @param {boolean} isPaused */
@@ -61,7 +55,7 @@ export class Strip {
     const states = validators.map((validator, index) => `${index + 1} ${words.states[lookOf(validator)]}`).join(', ');
     tell(this.#states, `: ${states}`);
     mark(this.button, { 'data-quorum': hasQuorum });
-    tell(this.#banner, isPaused ? words.paused : words.noQuorum);
-    mark(this.#banner, { hidden: hasQuorum && !isPaused, 'data-paused': isPaused });
+    tell(this.banner, isPaused ? words.paused : words.noQuorum);
+    mark(this.banner, { hidden: hasQuorum && !isPaused, 'data-paused': isPaused });
   }
 }

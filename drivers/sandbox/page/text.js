@@ -23,8 +23,23 @@ export const words = {
   startOver: 'Start over',
   counts: ['None', 'One', 'Two', 'Three', 'All four'],
 
+  toTournament: 'Play a tournament',
+
+  room: {
+    about: 'A short craps tournament: you against three bots.',
+    phone: 'Your phone',
+    tv: 'TV',
+    breakIt: 'Break it',
+    claim: 'No server rolls these dice.',
+    reason: 'Four programs in this tab make them together.',
+    crash: 'Crash one',
+    cheat: 'Make one cheat',
+    standingIn: 'Playing for you. Touch the phone to take over.',
+    openTable: 'Play at an open table',
+  },
+
   progress: {
-    loading: 'Loading the validators…',
+    loading: 'Loading…',
     key_generation: 'Generating the dice key…',
     opening: 'Opening the table…',
     playing: 'Opening the table…',

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { byId, h, mark, tell } from '../ui/dom.js';
+import { h, mark, tell } from '../ui/dom.js';
 import { SPEEDS } from './clock.js';
 import { VALIDATORS } from './network.js';
 import { words } from './text.js';
@@ -18,8 +18,9 @@ const VERIFY = 3;
 export class Tour {
   #network;
   #showProof;
+  #checkRoll;
   #buttons = words.tour.steps.map((_, step) =>
-    h('button', { type: 'button', 'data-step': step + 1, onclick: () => this.#take(step) }),
+    h('button', { type: 'button', 'data-step': step + 1, onclick: () => this.take(step) }),
   );
   element = h('div', { id: 'tour', role: 'group', 'aria-label': words.tour.label }, ...this.#buttons);
   /** The step to suggest. */
@@ -27,10 +28,11 @@ export class Tour {
   /** Whether a validator is to cheat as soon as all four vote. */
   #wantsCheat = false;
 
-  /** @param {import('./network.js').Network} network @param {() => void} showProof */
-  constructor(network, showProof) {
+  /** @param {import('./network.js').Network} network @param {() => void} showProof @param {() => void} checkRoll */
+  constructor(network, showProof, checkRoll) {
     this.#network = network;
     this.#showProof = showProof;
+    this.#checkRoll = checkRoll;
     network.addEventListener('change', () => this.#cheatIfWanted());
     network.addEventListener('control', () => (this.#wantsCheat = false));
   }
@@ -51,7 +53,7 @@ export class Tour {
   }
 
   /** @param {number} step */
-  #take(step) {
+  take(step) {
     this.#next = Math.max(this.#next, step + 1);
     if (step === VERIFY) this.#verify();
     else if (step !== CHEAT) this.#keepDown(this.#isTaken(step) ? step : step + 1);
@@ -67,7 +69,7 @@ export class Tour {
   #verify() {
     this.#network.speed = SPEEDS.normal;
     this.#keepDown(Math.min(this.#network.down.length, 1));
-    byId('verified').click();
+    this.#checkRoll();
   }
 
   /** Crashes or repairs validators until this many are down. @param {number} count */

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The visitor's part at the table: watching, joining with one tap, and the pace of the bots. The bots wait for a
+ * The visitor's part at the open table: watching, joining with one tap, and the pace of the bots. The bots wait for a
  * visitor who is betting, and nobody waits for one who has turned to the validators.
  *
  * @module
@@ -15,7 +15,7 @@ import { SPEEDS } from './clock.js';
 import { words } from './text.js';
 
 /** The real time between a result and a bot's next throw, in which the page shows the dice. */
-const ROLL_PAUSE_MS = 2500;
+export const ROLL_PAUSE_MS = 2500;
 /** A pause that outlasts the shooter's time. */
 const HOLD_MS = 600_000;
 /** For how long a touch of the table holds the dice, unless the visitor declares to be ready. */

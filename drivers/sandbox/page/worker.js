@@ -39,7 +39,10 @@ backlog.port1.onmessage = () => {
   call('handle', [TICK, 0]);
 };
 onmessage = (/** @type {MessageEvent<import('./network.js').Request>} */ { data }) => {
-  if ('dial' in data) call('connect', [data.link, data.dial]);
+  if ('isTournament' in data)
+    start(data.isTournament).catch((error) => fail(error instanceof DownloadError ? 'download' : 'browser', error));
+  else if ('rematch' in data) call('rematch', []);
+  else if ('dial' in data) call('connect', [data.link, data.dial]);
   else if ('frame' in data) call('handle', [RECEIVED, data.link], data.frame);
   else if ('control' in data) call('control', [data.validator, CONTROLS.indexOf(data.control)]);
   else if ('pause' in data) call('pace', [data.pause, Number(data.rests)]);
@@ -48,9 +51,9 @@ onmessage = (/** @type {MessageEvent<import('./network.js').Request>} */ { data 
     call('handle', [TICK, 0]);
   } else call('handle', [CLOSED, data.link]);
 };
-start().catch((error) => fail(error instanceof DownloadError ? 'download' : 'browser', error));
 
-async function start() {
+/** @param {boolean} isTournament */
+async function start(isTournament) {
   const url = new URL('sandbox.wasm', import.meta.url);
   const { status, bytes } = await download(url);
   // Some static hosts respond to every path with a page.
@@ -58,7 +61,7 @@ async function start() {
     throw new DownloadError(`${url.pathname} is missing`);
   core = await Core.of(await WebAssembly.compile(bytes));
   clockSentAt = clock.date();
-  call('start', [clockSentAt], crypto.getRandomValues(new Uint8Array(32)));
+  call('start', [clockSentAt, Number(isTournament)], crypto.getRandomValues(new Uint8Array(32)));
 }
 
 /** Calls the module, posts its outputs and schedules the next tick. @param {string} name @param {number[]} numbers @param {Uint8Array} [input] */
@@ -81,7 +84,7 @@ function call(name, numbers, input) {
 /** @param {Core} core */
 function drain(core) {
   /** @type {Report[]} */
-  const reports = [];
+  const reports = core.run('night') ? [{ night: core.json() }] : [];
   for (let kind = core.run('poll'); kind !== 0; kind = core.run('poll')) {
     if (kind === JSON_OUTPUT) reports.push(core.json());
     else if (kind === SEND) reports.push({ link: core.run('output_link'), frame: core.output() });

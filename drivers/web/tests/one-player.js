@@ -40,7 +40,7 @@ export function testJourneys(browser, start) {
   test(`a visitor plays in the sandbox in ${browser}`, async (t) => {
     const site = await Site.start();
     t.after(() => site.close());
-    await tab.open(site.link);
+    await tab.open(site.tableLink);
     await playSandbox(tab).finally(hasNoErrors);
   });
 }
@@ -141,7 +141,7 @@ async function playAlone(tab, night) {
   await fits();
 }
 
-/** Joins the sandbox with one tap, bets, rolls and checks the proof. @param {Tab} tab It has opened `sandbox.html`, and is wide. */
+/** Joins the sandbox with one tap, bets, rolls and checks the proof. @param {Tab} tab It has opened the open table, and is wide. */
 export async function playSandbox(tab) {
   const { shows, click, dice, save } = stepsOf(tab);
   await shows('#join-go', 'Join with 1,000 chips');

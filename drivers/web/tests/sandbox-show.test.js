@@ -1,7 +1,6 @@
 // @ts-check
 /**
- * The sandbox for a visitor who places no bet. `BITCRAPS_SHOTS` names a folder for screenshots. The manual's is
- * `show-one-down-1280.png`, reduced with `pngquant 160`.
+ * The sandbox's open table for a visitor who places no bet. `BITCRAPS_SHOTS` names a folder for screenshots.
  */
 
 import assert from 'node:assert/strict';
@@ -86,7 +85,7 @@ async function rollsWithin(page, limitMs, button) {
 }
 
 test('untouched, the dice roll; they survive one crash, stop with two, and resume after a restart', async (t) => {
-  const page = await arrive(browser, site.link, WIDE);
+  const page = await arrive(browser, site.tableLink, WIDE);
   await atTable(page);
   t.diagnostic(`first roll: ${await rollsWithin(page, 10_000)}`);
   await shows(page, '#verified', 'Verified');
@@ -115,7 +114,7 @@ test('untouched, the dice roll; they survive one crash, stop with two, and resum
 });
 
 test('the fourth step verifies a roll even during a pause, and numbers the validators as the panel does', async () => {
-  const page = await arrive(browser, site.link, SIZES.small);
+  const page = await arrive(browser, site.tableLink, SIZES.small);
   await isOffered(page);
   await press(page, '#break-it');
   await step(page, 'Crash one');
@@ -132,7 +131,7 @@ test('the fourth step verifies a roll even during a pause, and numbers the valid
 });
 
 test('a phone keeps a cheat’s two votes in view, stops time, and saves a receipt that verifies', async () => {
-  const page = await arrive(browser, site.link, SIZES.small);
+  const page = await arrive(browser, site.tableLink, SIZES.small);
   await isOffered(page);
   await sees(page, 1);
   await fits(page);
@@ -187,11 +186,11 @@ test('the table does not wait for a seated visitor who crashes a validator, and 
 });
 
 test('the ways on from the sandbox host a tournament, and link to files of the site', async () => {
-  const page = await arrive(browser, site.link, WIDE);
+  const page = await arrive(browser, site.tableLink, WIDE);
   await isOffered(page);
   await press(page, '#further');
   await shows(page, '#further-sheet code', 'bitcraps host friday --buy-in 500 --tournament');
   const links = await page.locator('#further-sheet a').evaluateAll((all) => all.map((a) => a.getAttribute('href')));
-  const statuses = links.map(async (link) => (await fetch(new URL(link ?? '', site.link))).status);
+  const statuses = links.map(async (link) => (await fetch(new URL(link ?? '', site.tableLink))).status);
   assert.deepEqual(await Promise.all(statuses), [200, 200, 200]);
 });

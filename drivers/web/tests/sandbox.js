@@ -12,14 +12,22 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import { PATIENCE, arrive, hasChips, press, singleTap } from './people.js';
 import { centre, drawn, measure } from './screens.js';
 import { TYPES } from './serve.js';
+import { sizeRatio } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
+/** @typedef {import('playwright-core').Frame} Frame */
 
 const BASE = '/games/craps/';
+/** The limit on the compressed files that the first bet needs. */
+const FIRST_BET_BYTES = 2_000_000;
+/** The button that bets a tournament's stake on Pass. */
+export const WAY = '#way-cautious[aria-disabled="false"]';
 
 /** The output of `drivers/sandbox/site`, on a plain file server under a sub-path. */
 export class Site {
@@ -27,6 +35,8 @@ export class Site {
   requests = [];
   /** Files that are served differently; `null` is missing. @type {Map<string, Uint8Array | null>} */
   replaced = new Map();
+  /** Further headers of every file. @type {Record<string, string>} */
+  headers = {};
   root = '';
   #server = createServer(async (request, response) => {
     const { pathname } = new URL(request.url ?? '/', this.root);
@@ -38,7 +48,11 @@ export class Site {
       : isInside && (await this.read(name).catch(() => null));
     if (!body) return void response.writeHead(404).end();
     response
-      .writeHead(200, { 'content-type': TYPES[extname(name)] ?? 'text/plain', 'cache-control': 'max-age=600' })
+      .writeHead(200, {
+        'content-type': TYPES[extname(name)] ?? 'text/plain',
+        'cache-control': 'max-age=600',
+        ...this.headers,
+      })
       .end(body);
   });
 
@@ -55,8 +69,13 @@ export class Site {
     return site;
   }
 
+  /** The tournament. */
   get link() {
     return `${this.root}sandbox.html`;
+  }
+
+  get tableLink() {
+    return `${this.link}?table`;
   }
 
   /** @param {string} name */
@@ -64,15 +83,67 @@ export class Site {
     return readFile(join(this.folder, name));
   }
 
-  /** Opens the sandbox in a new profile, and joins. @param {import('playwright-core').Browser} browser @param {{width: number, height: number}} viewport */
+  /** Opens the open table in a new profile, and joins. @param {import('playwright-core').Browser} browser @param {{width: number, height: number}} viewport */
   async visit(browser, viewport) {
-    return enter(await arrive(browser, this.link, viewport));
+    return enter(await arrive(browser, this.tableLink, viewport));
   }
 
   async close() {
     this.#server.close();
     this.#server.closeAllConnections();
     await rm(this.folder, { recursive: true, force: true });
+  }
+}
+
+/** Returns the compressed size of the files that were requested, and fails if it is too large. @param {Site} site */
+export async function weigh(site) {
+  const names = [...new Set(site.requests)];
+  const ratios = new Map([
+    ['node.wasm', await sizeRatio(new URL('../built/inputs.txt', import.meta.url))],
+    ['sandbox/sandbox.wasm', await sizeRatio(new URL('../../sandbox/built/inputs.txt', import.meta.url))],
+  ]);
+  const sizeOf = async (/** @type {string} */ name) =>
+    gzipSync(await site.read(name), { level: 9 }).length / (ratios.get(name) ?? 1);
+  const total = Math.round((await Promise.all(names.map(sizeOf))).reduce((sum, size) => sum + size));
+  assert.ok(names.includes('sandbox/sandbox.wasm') && names.includes('node.wasm'), names.join());
+  assert.ok(total <= FIRST_BET_BYTES, `${total} bytes`);
+  return total;
+}
+
+/** Returns one of the tournament's screens. @param {Page} page @param {'phone' | 'tv'} name */
+export async function screenOf(page, name) {
+  const element = await page.waitForSelector(`#room-${name} iframe`, { state: 'attached' });
+  return (await element.contentFrame()) ?? assert.fail(`the ${name} has no page`);
+}
+
+/** Waits until a screen shows the result of a roll or of a later one, or the podium. @param {Frame} screen @param {number} round */
+export const showsRoll = (screen, round) =>
+  screen.waitForFunction(
+    (round) => Number(document.getElementById('dice')?.dataset.round) >= round || document.body.matches('.closing'),
+    round,
+  );
+
+/** Presses the phone's main button if there is one, and returns the latest roll, or `null` at the podium. It runs in the page. @param {string} way */
+function pressMain(way) {
+  if (document.body.matches('.closing')) return null;
+  const buttons = document.querySelectorAll(
+    `${way}, :is(#chase-cautious, #chase-contrary, #go[data-action="roll"])[aria-disabled="false"]`,
+  );
+  /** @type {HTMLElement | undefined} */ ([...buttons].find((button) => button.checkVisibility()))?.click();
+  return Number(document.getElementById('dice')?.dataset.round ?? 0);
+}
+
+/** Bets and throws promptly, until the podium. @param {Frame} phone @param {(round: number) => unknown} [onRoll] */
+export async function playTournament(phone, onRoll) {
+  await phone.locator(WAY).waitFor();
+  for (let [seen, since] = [0, Date.now()]; ; await sleep(250)) {
+    const round = await phone.evaluate(pressMain, WAY);
+    if (round === null) return;
+    if (round !== seen) {
+      [seen, since] = [round, Date.now()];
+      await onRoll?.(round);
+    }
+    assert.ok(Date.now() - since < PATIENCE, `the table is stuck after roll ${seen}`);
   }
 }
 

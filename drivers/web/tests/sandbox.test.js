@@ -1,25 +1,21 @@
 // @ts-check
 /**
- * The sandbox, as `drivers/sandbox/site` assembles it, on a plain file server. `BITCRAPS_SHOTS` names a folder for
+ * The sandbox's open table, as `drivers/sandbox/site` assembles it, on a plain file server. `BITCRAPS_SHOTS` names a folder for
  * screenshots.
  */
 
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { gzipSync } from 'node:zlib';
 import { DOUBLE_TAP_MS } from '../page/ui/taps.js';
 import { launch, renderersOf } from './browser.js';
 import { playSandbox } from './one-player.js';
 import { PATIENCE, WIDE, arrive, button, choose, closePages, hasChips, press, wrong } from './people.js';
-import { Site, enter, fits, isOffered, play } from './sandbox.js';
+import { Site, enter, fits, isOffered, play, weigh } from './sandbox.js';
 import { SIZES, audit, drawn, shoot } from './screens.js';
-import { sizeRatio } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-/** The limit on the compressed files that the first bet needs. */
-const FIRST_BET_BYTES = 2_000_000;
 const FREEZE_MS = 70_000;
 const ONE_TAB = 'All four validators run in this tab, so this shows how the game works, not that it is fair.';
 
@@ -75,22 +71,12 @@ test('one tap leads to a seat, a bet and a verified roll, from a few files of th
   page.context().on('request', (request) => urls.push(`${request.method()} ${request.url()}`));
   page.on('websocket', (socket) => urls.push(socket.url()));
   page.on('console', (message) => message.type() === 'error' && wrong.push(message.text()));
-  await page.goto(site.link);
+  await page.goto(site.tableLink);
   await isOffered(page);
   await page.locator('.one-tab', { hasText: ONE_TAB }).waitFor();
 
   // The first bet needs no file that has not loaded yet.
-  const first = [...new Set(site.requests)];
-  const ratios = new Map([
-    ['node.wasm', await sizeRatio(new URL('../built/inputs.txt', import.meta.url))],
-    ['sandbox/sandbox.wasm', await sizeRatio(new URL('../../sandbox/built/inputs.txt', import.meta.url))],
-  ]);
-  const sizeOf = async (/** @type {string} */ name) =>
-    gzipSync(await site.read(name), { level: 9 }).length / (ratios.get(name) ?? 1);
-  const total = Math.round((await Promise.all(first.map(sizeOf))).reduce((sum, size) => sum + size));
-  t.diagnostic(`${total} bytes`);
-  assert.ok(first.includes('sandbox/sandbox.wasm') && first.includes('node.wasm'), first.join());
-  assert.ok(total <= FIRST_BET_BYTES, `${total} bytes`);
+  t.diagnostic(`${await weigh(site)} bytes`);
 
   await audit(page);
   await playSandbox({
@@ -272,9 +258,9 @@ test('a visit touches no real game and no other tab, and a reload starts a new n
   const pasted = `#key=${seed}&host=${seed}&game=${id}`;
   const other = await context.newPage();
   other.setDefaultTimeout(PATIENCE);
-  await page.goto(site.link + pasted);
+  await page.goto(site.tableLink + pasted);
   await enter(page);
-  await other.goto(site.link);
+  await other.goto(site.tableLink);
   await enter(other);
   const [first, address] = [networkOf(page), page.url()];
   assert.equal(new Set([first, networkOf(other), id, undefined]).size, 4);
@@ -320,7 +306,7 @@ test('a missing file, an unfit browser and a trap give a message and "Start over
   ];
   for (const file of files) {
     site.replaced = new Map([file]);
-    await page.goto(site.link);
+    await page.goto(site.tableLink);
     await fails(/files didn’t load/);
   }
   await audit(page);

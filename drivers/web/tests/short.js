@@ -16,6 +16,9 @@ const JOURNEYS = {
   'journey.test.js': ['two friends open links, bet, roll, and get paid', 'a night counts down to its goal, and closes'],
   'tournament.test.js': ['a tournament goes on without a closed and a frozen phone, which return without a step'],
   'audit.test.js': ['a page checks the scores, and catches a host that edits one'],
+  'sandbox-tournament.test.js': [
+    'the sandbox opens on the first stake, and one tap brings a roll that phone and TV have checked',
+  ],
   'sandbox.test.js': ['one tap leads to a seat, a bet and a verified roll, from a few files of the site'],
   'reach.test.js': ['a page from a static host plays through gateways, and outlives a node and a gateway'],
   'restored.test.js': ['a page explains a restore, and rejoins with its key only after a tap'],

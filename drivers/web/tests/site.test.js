@@ -71,13 +71,15 @@ for (const newline of ['\n', '\r\n']) {
       const source = { 'files.txt': 'web/files.txt' }[name];
       assert.ok(read(`my site/${name}`).equals(source ? read(source) : readFileSync(path)), name);
     }
-    const links = ['panel', 'views', 'sandbox'].map((name) => `<link rel="stylesheet" href="sandbox/${name}.css">`);
+    const links = ['panel', 'views', 'sandbox', 'room'].map(
+      (name) => `<link rel="stylesheet" href="sandbox/${name}.css">`,
+    );
     const entry = [...links, '<script type="module" src="sandbox/main.js"></script>'].join(`${newline}    `);
     const index = String(read('web/page/index.html'));
     assert.equal(String(read('my site/index.html')).replace(/<template>.*<\/template>/, ''), index);
     assert.equal(
       String(read('my site/sandbox.html')).replace(/<meta name="description".*">/, ''),
-      index.replace(SCRIPT, entry),
+      index.replace(SCRIPT, entry).replace("'none';", "'none'; frame-src 'self';"),
     );
     assert.ok(read('my site/sandbox/main.js').equals(read('sandbox/page/main.js')));
     assert.ok(read('my site/sandbox/licences.txt').equals(read('sandbox/built/licences.txt')));

@@ -132,7 +132,8 @@ export async function enter(isSpectator) {
   screen.name.addEventListener('input', () => ofTab.set('name', screen.name.value));
   try {
     // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
-    if (window.top !== window) throw new Error(words.framed);
+    // The sandbox has no real key, and frames its own two screens.
+    if (window.top !== window && !isSandbox()) throw new Error(words.framed);
     // The secrets of other links have left the address, which the next browser would get. A home screen app has no other browser.
     if (
       asksNameEarly &&
