@@ -30,7 +30,8 @@ export class Arrival {
 
   /** @param {number} id @param {string} host */
   async #ask(id, host) {
-    const asked = (this.#asked = { id, isOrdinary: false });
+    const asked = { id, isOrdinary: false };
+    this.#asked = asked;
     const settle = () => {
       asked.isOrdinary = true;
       this.#game.changed();

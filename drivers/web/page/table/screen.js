@@ -392,13 +392,11 @@ export class Screen {
   }
 
   #showPurse() {
-    const { seat, night, node } = this.game;
+    const { seat } = this.game;
     const entry = entryOf(this.game);
-    // After a tournament, the chips would contradict the final score.
-    const hasEnded = night.recordOf(node.company.ended?.table ?? null)?.tournament;
     const [balance, unit] = entry
       ? [entry.score, tournamentWords.header.score]
-      : [hasEnded ? null : this.game.balance, words.header.chips];
+      : [this.game.balance, words.header.chips];
     const inPlay = seat?.on_table ?? 0;
     mark(byId('purse'), { 'data-limit': entry?.limit });
     redraw(byId('purse'), [balance, unit, inPlay], () =>

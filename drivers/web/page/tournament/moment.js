@@ -115,7 +115,6 @@ export function hopeOf({ scene }, { freed_line: freed, left }) {
   const { seat, needs } = scene;
   const line = lineOf(seat.bets) || freed;
   if (!line) return seat.point && left > 1 ? say(words.hope.next, { point: seat.point }) : '';
-  if (!needs) return '';
   const [own, other] = line > 0 ? [needs.pass, needs.dont_pass] : [needs.dont_pass, needs.pass];
   const list = (/** @type {number[]} */ totals) =>
     listNames(
