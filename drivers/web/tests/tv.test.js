@@ -292,3 +292,15 @@ test('a tournament’s lobby has the rules, each player once, and an example tha
     await page.emulateMedia({ reducedMotion: 'no-preference' });
     await page.waitForFunction(isMoving);
   }));
+
+test('two champions with long names, and many winners, fit a full lobby', () => {
+  const answers = contest(TWELVE, { lobby: true, played: 0 });
+  const wins = Object.fromEntries([1, 2, 3, 4, 5, 6].map((seat) => [keyOf(seat), 13 - 2 * seat]));
+  const terms = { ...answers.terms, holders: [keyOf(3), keyOf(4)], wins };
+  return screens.open({ ...answers, terms }, TV, async (page) => {
+    await page.locator('#tv-champions', { hasText: /Champions.*Alexandra.*Bert 11 wins/ }).waitFor();
+    await page.locator('#rail .crown').nth(1).waitFor();
+    await shoot(page, 'tv-lobby-champions');
+    await fitsEveryTv(page, '#tv-welcome, #tv-champions, #tv-champions ol');
+  });
+});
