@@ -8,7 +8,7 @@
 
 import { readFileSync } from 'node:fs';
 
-/** @typedef {{status: any, seat: any, table: any, roll: any, preview?: number[], awaited: string[], names: Record<string, string>, game?: any, night?: any, terms?: any, report?: any, rolls?: Record<number, any>}} Answers */
+/** @typedef {{status: any, seat: any, table: any, roll: any, preview?: number[], needs?: any, awaited: string[], names: Record<string, string>, game?: any, night?: any, terms?: any, report?: any, rolls?: Record<number, any>}} Answers */
 /** @typedef {{name: string, bets?: Record<string, number>, ready?: boolean}} Player */
 /** @typedef {Record<string, Record<string, number>>} Nets The net result of each decided bet, by player name. */
 

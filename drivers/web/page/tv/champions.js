@@ -10,9 +10,8 @@ import { words } from '../text/tv.js';
 import { avatar } from '../ui/avatar.js';
 import { crown } from '../ui/crown.js';
 import { byId, h } from '../ui/dom.js';
-import { redrawToFit } from './fit.js';
+import { nameLinesOf, redrawToFit } from './fit.js';
 import { faceOf } from './frame.js';
-import { whoOf } from './news.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 
@@ -28,16 +27,9 @@ export function showChampions(element, { night }) {
     .map(([key, n]) => ({ ...night.personOf(key), n }));
   redrawToFit(element, [holders, winners], () => {
     if (!holders.length) return [];
-    const who = whoOf(holders);
     return [
       h('div', { class: 'faces' }, ...holders.slice(0, MAX_FACES).map((one) => faceOf({ ...one, isLeader: true }))),
-      h(
-        'div',
-        {},
-        h('h3', {}, text.title[Number(holders.length > 1)]),
-        h('strong', {}, h('bdi', {}, who)),
-        h('p', {}, text.note),
-      ),
+      h('div', {}, h('h3', {}, text.title[Number(holders.length > 1)]), nameLinesOf(holders), h('p', {}, text.note)),
       h(
         'ol',
         { 'aria-label': text.label },

@@ -5,7 +5,8 @@
  * @module
  */
 
-import { redraw } from '../ui/dom.js';
+import { h, redraw } from '../ui/dom.js';
+import { MAX_NAMED, whoOf } from './news.js';
 
 /** Rounded widths must not cut off the last letter. */
 const MARGIN = 0.97;
@@ -25,4 +26,10 @@ export function redrawToFit(...drawing) {
   const name = line.querySelector('bdi');
   const wanted = line.scrollWidth + (name ? name.scrollWidth - name.clientWidth : 0);
   if (wanted > line.clientWidth) line.style.setProperty('--fit', String((MARGIN * line.clientWidth) / wanted));
+}
+
+/** The `strong` element for some players: each name on its own line, or their number. @param {{name: string}[]} people */
+export function nameLinesOf(people) {
+  const names = people.length > MAX_NAMED ? [whoOf(people)] : people.map(({ name }) => name);
+  return h('strong', {}, ...names.flatMap((name, index) => [index > 0 && ' ', h('bdi', {}, name)]));
 }

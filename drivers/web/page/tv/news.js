@@ -26,7 +26,7 @@ import { sumOf } from './frame.js';
 
 const text = words.news;
 /** More players than this are only counted. */
-const MAX_NAMED = 2;
+export const MAX_NAMED = 2;
 /** The number of results that fit under a title. */
 const MAX_RESULTS = 3;
 /** A longer name is shortened in a list. */

@@ -10,14 +10,13 @@ import { words } from '../text/tv.js';
 import { h } from '../ui/dom.js';
 import { die } from '../ui/pieces.js';
 import { mayAnimate } from '../ui/preferences.js';
-import { redrawToFit } from './fit.js';
+import { nameLinesOf, redrawToFit } from './fit.js';
 import { faceOf } from './frame.js';
-import { whoOf } from './news.js';
 
 /** @typedef {import('./frame.js').Player} Player */
 
 const text = words.scores;
-const [MAX_ROWS, MAX_NAMED] = [12, 2];
+const [MAX_ROWS, MAX_FACES] = [12, 2];
 
 /** @param {HTMLElement} element @param {import('./frame.js').Frame} frame */
 export function showScores(element, { players, left }) {
@@ -48,13 +47,12 @@ function cardOf(leaders, rows, left) {
   if (!leader) return h('div', { id: 'tv-leader' }, h('h2', {}, text.noLeader), h('strong', {}, text.level));
   const rival = other ? undefined : rows.find(({ place }) => place);
   const gap = rival ? leader.score - rival.score : 0;
-  const names = leaders.length > MAX_NAMED ? [whoOf(leaders)] : leaders.map(({ name }) => `${name} `);
   return h(
     'div',
     { id: 'tv-leader', class: 'taken', ...(other ? {} : marksOf(leader)) },
     h('h2', {}, other ? text.tied : left ? text.leader : text.first),
-    h('div', { class: 'faces' }, ...leaders.slice(0, MAX_NAMED).map(other ? faceOf : portraitOf)),
-    h('strong', {}, ...names.map((name) => h('bdi', {}, name))),
+    h('div', { class: 'faces' }, ...leaders.slice(0, MAX_FACES).map(other ? faceOf : portraitOf)),
+    nameLinesOf(leaders),
     h('p', {}, h('b', {}, ` ${chips(leader.score)}`), !other && changeOf(leader)),
     h(
       'small',
