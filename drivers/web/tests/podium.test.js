@@ -60,10 +60,6 @@ function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
     changes: {},
     events: [],
     totals: Object.fromEntries(Object.entries(scores).map(([key, score]) => [key, totalsOf(score)])),
-    awards: Object.keys(scores).map((key, index) => {
-      const [type, value] = AWARDS[index % AWARDS.length] ?? [];
-      return { key, type, value };
-    }),
   };
   const open = withNight(tableOf(figures.length, { round: 79 }), { tournament: tournament(23, scores, 79) }, nets);
   const closed = {
@@ -79,6 +75,10 @@ function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
       wanted_roll: null,
       has_proof: true,
       story,
+      awards: Object.keys(scores).map((key, index) => {
+        const [type, value] = AWARDS[index % AWARDS.length] ?? [];
+        return { key, type, value };
+      }),
       ...report,
     },
   };
@@ -191,8 +191,6 @@ for (const [name, figures, steps] of /** @type {[string, number[], string[]][]} 
       await page.locator('#closing-podium', { hasText: steps[0]?.split(' 1st')[0] }).waitFor();
       assert.deepEqual(await read(page, '#closing-podium li'), steps);
       assert.equal(await page.locator('#closing-standings [data-award] .honour').count(), figures.length);
-      // This host is too old for wishes.
-      assert.deepEqual(await read(page, '#closing-next'), ['The next night will open on this page.']);
       await inspect(page, `podium-${figures.length}-phone`);
       await turnIntoTv(page);
       await inspect(page, `podium-${figures.length}-tv`);
@@ -211,6 +209,20 @@ test('a roll-off gives everybody a step of their own', () =>
     await turnIntoTv(page);
     await inspect(page, 'podium-roll-off-tv');
   }));
+
+test('a host of 0.7.0 gets a podium on its word, without awards or wishes', () => {
+  const { open, closed } = played([545, 730]);
+  return atEnd({ open, closed: { ...closed, report: null } }, {}, async (page) => {
+    await page.locator('#closing-title', { hasText: 'Nora wins' }).waitFor();
+    assert.deepEqual(await read(page, '#closing-own, #closing-next, #closing-standings tbody tr, .score-check'), [
+      'You 2nd',
+      'The next night will open on this page.',
+      '1 Nora 730',
+      '2 Ben (you) 545',
+      'The scores are the host’s word: this device has no signed record to check.',
+    ]);
+  });
+});
 
 test('the podium is revealed from third to first, and nothing gives the winner away', () => {
   /** Notes what can be seen whenever the reveal moves on. @param {Page} page */

@@ -102,7 +102,10 @@ export class LobbyView {
       .map(guestOf)
       .sort((a, b) => Number(isBot(a)) - Number(isBot(b)));
     const crowned = night.terms?.holders ?? [];
-    const holders = isTournament ? crowned.slice(0, MAX_HOLDERS).map((key) => guestOf(night.personOf(key))) : [];
+    // A holder who has not come keeps the throne, but must not look present.
+    const holders = (isTournament ? crowned.slice(0, MAX_HOLDERS) : []).map(
+      (key) => players.find((player) => player.key === key) ?? { ...guestOf(night.personOf(key)), isOffline: true },
+    );
     const others = players.filter(({ key }) => !holders.some((holder) => holder.key === key));
     tell(this.#count, say(text.count, { n: players.filter(({ isOffline }) => !isOffline).length }));
     this.#count.classList.toggle('heard', isTournament);
