@@ -19,7 +19,9 @@ afterAll(() => screens?.close());
 
 /** @param {Page} page @param {string} selector */
 const read = async (page, selector) =>
-  (await page.locator(`:is(${selector}):visible`).allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim());
+  (await page.locator(`:is(${selector}):visible`).allInnerTexts()).map((text) =>
+    text.replace(/\s+/g, ' ').replace(' :', ':').trim(),
+  );
 
 /** @param {Page} page @param {string} selector @param {string | RegExp} hasText */
 const says = (page, selector, hasText) => page.locator(selector, { hasText }).waitFor();
@@ -88,10 +90,7 @@ test('the controller shows who leads, and what a roll or a bet has done', () => 
 
     // The score counts less than the table has paid.
     const story = { changes: { [MAYA]: { bets: 140, missed: 0 } }, events: [{ type: 'lead', keys: [MAYA] }] };
-    await reach(
-      page,
-      after(at(10, { score: 610, story, rivalBets: {} }), [5, 4], 'point_made', { Maya: { pass: 150 } }),
-    );
+    await reach(page, after(at(10, { score: 610, story }), [5, 4], 'point_made', { Maya: { pass: 150 } }));
     await page.locator('#way-bold[aria-disabled="false"]').waitFor();
     await fits(page, 'roll');
     assert.deepEqual(await read(page, '#race > *, #result'), [

@@ -337,7 +337,7 @@ export class Screen {
     const status =
       isPending && game.scene ? { sentence: words.status.connecting, button: 'connecting' } : this.#status();
     if (isPending) {
-      this.#controller?.show({ isTv, status, dice: null, roll: null });
+      this.#controller?.show({ isTv, dice: null, roll: null });
       this.notice.show(status.sentence, null, false);
       return this.controls.show(wagers, status, { isTakingDown: false, isMoreOpen: false });
     }
@@ -371,7 +371,7 @@ export class Screen {
     showHold(game);
     showCheck(game, isTv);
     this.lobby.show(isTv);
-    this.#controller?.show({ isTv, status, dice: dice.shown, roll });
+    this.#controller?.show({ isTv, dice: dice.shown, roll });
     mark(byId('play'), {
       'data-round': game.seat?.round ?? null,
       'data-rolling': game.isRolling,

@@ -126,10 +126,10 @@ export class Controller {
   }
 
   /**
-   * @param {{isTv: boolean, status: Status, dice: import('../table/game.js').Throw | null,
+   * @param {{isTv: boolean, dice: import('../table/game.js').Throw | null,
    *   roll: import('../../types.js').Roll | null}} view `roll` has the results of the dice on screen.
    */
-  show({ isTv, status, dice, roll }) {
+  show({ isTv, dice, roll }) {
     const game = this.#game;
     const entry = isTv ? null : entryOf(game);
     const { isFeltOpen } = this.#autopilot;
@@ -146,7 +146,7 @@ export class Controller {
       const canBet = entry.left > 0 && game.seat?.seated && !game.seat.hosting?.paused && !game.isOffline;
       // A newcomer needs the felt only if the ways cannot be offered.
       this.#more.hidden = !canBet || (isNew && this.#ways.isShown);
-      mark(this.#element, { 'data-due': this.#ways.isShown, 'data-new': isNew, 'data-button': status.button });
+      mark(this.#element, { 'data-due': this.#ways.isShown, 'data-new': isNew, 'data-shooter': game.isShooter });
     }
     if (focused && entry) this.#keepFocus(focused, isFeltOpen && !this.#wasFeltOpen);
     this.#wasFeltOpen = isFeltOpen;
