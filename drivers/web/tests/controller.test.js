@@ -77,14 +77,14 @@ test('a newcomer reads at most 25 words before the first bet, and sees no countd
 test('the controller shows who leads, and what a roll or a bet has done', () => {
   const point = at(9, { isPoint: true, rolls: 1, bets: { pass: 25 }, shooter: 0 });
   return screens.open(after(point, [4, 1], 'point_stays'), { size }, async (page) => {
-    const shown = () => read(page, '#race > *, #result, #news:not(:empty), #hope:not(:empty), #go');
+    const shown = () => read(page, '#race > *, #result, #news:not(:empty), #hope:not(:empty), #go b');
     await says(page, '#result', 'Nothing decided');
     assert.deepEqual(await shown(), [
       'You: 2nd 470 score',
       'Chloe leads 600',
       'Rolled 5 Nothing decided',
       'You need 9 before 7',
-      'ROLL Tap or swipe',
+      'ROLL',
     ]);
     await fits(page, 'point');
 
@@ -101,35 +101,35 @@ test('the controller shows who leads, and what a roll or a bet has done', () => 
   });
 });
 
-test('a big bet and a bust get the stage', () =>
-  screens
-    .open(at(9, { bets: { pass: 25 } }), { size }, async (page) => {
-      await says(page, '#result', 'You bet 25');
-      assert.deepEqual(await read(page, '#hope, #go'), ['You need 7 or 11', 'Bert has the dice']);
-      await fits(page, 'bet');
-      await reach(page, at(9, { bets: { pass: 25 }, rivalBets: { dont_pass: 300 } }));
-      assert.deepEqual(await read(page, '#result'), ['BIG BET Chloe bets 300 on Don’t pass']);
-      await fits(page, 'big-bet');
+test('a big bet takes the screen, and the felt opens on request', () =>
+  screens.open(at(9, { bets: { pass: 25 } }), { size }, async (page) => {
+    await says(page, '#result', 'You bet 25');
+    assert.deepEqual(await read(page, '#hope, #go'), ['You need 7 or 11', 'Bert has the dice']);
+    await fits(page, 'bet');
+    await reach(page, at(9, { bets: { pass: 25 }, rivalBets: { dont_pass: 300 } }));
+    assert.deepEqual(await read(page, '#result'), ['BIG BET Chloe bets 300 on Don’t pass']);
+    await fits(page, 'big-bet');
 
-      await press(page, '#open-felt');
-      await page.locator('#felt').waitFor();
-      await fits(page, 'felt');
-      await press(page, '#go[data-action="done"][aria-disabled="false"]');
-      await page.locator('#controller').waitFor();
-    })
-    .then(() => {
-      const story = { changes: { [MAYA]: { bets: -180, missed: 0 } }, events: [{ type: 'bust', key: MAYA }] };
-      const bust = after(at(10, { score: 0, story }), [3, 4], 'seven_out', { Maya: { pass: -180 } });
-      return screens.open(bust, { size }, async (page) => {
-        await says(page, '#result', 'bust');
-        assert.deepEqual(await read(page, '#result, #ways button b'), [
-          'You’re bust Seven out: you lost 180',
-          'Cautious',
-          'Contrary',
-        ]);
-        await fits(page, 'bust');
-      });
-    }));
+    await press(page, '#open-felt');
+    await page.locator('#felt').waitFor();
+    await fits(page, 'felt');
+    await press(page, '#go[data-action="done"][aria-disabled="false"]');
+    await page.locator('#controller').waitFor();
+  }));
+
+test('a bust takes the screen, and leaves no room for odds', () => {
+  const story = { changes: { [MAYA]: { bets: -180, missed: 0 } }, events: [{ type: 'bust', key: MAYA }] };
+  const bust = after(at(10, { score: 0, story }), [3, 4], 'seven_out', { Maya: { pass: -180 } });
+  return screens.open(bust, { size }, async (page) => {
+    await says(page, '#result', 'bust');
+    assert.deepEqual(await read(page, '#result, #ways button b'), [
+      'You’re bust Seven out: you lost 180',
+      'Cautious',
+      'Contrary',
+    ]);
+    await fits(page, 'bust');
+  });
+});
 
 test('a seven is no winner for a player who loses on it, and another player’s bust is news', () => {
   const story = { changes: { [MAYA]: { bets: -25, missed: 0 } }, events: [{ type: 'bust', key: BERT }] };
@@ -144,39 +144,37 @@ test('a seven is no winner for a player who loses on it, and another player’s 
   );
 });
 
+/** @param {Parameters<typeof at>[1]} options */
+const last = (options) => after(at(23, options), [5, 4], 'point_made', { Maya: { pass: 50 } });
+
 test('on the last come-out, the main buttons are those that can win', () => {
-  const last = (/** @type {Parameters<typeof at>[1]} */ options) =>
-    after(at(23, options), [5, 4], 'point_made', { Maya: { pass: 50 } });
-  return screens
-    .open(last({}), { size }, async (page) => {
-      const buttons = async () => [
-        await read(page, '#ways .primary b'),
-        await read(page, '#ways button:not(.primary)'),
-      ];
-      await says(page, '#stake-need', 'You are 130 behind Chloe. Win 181 to finish ahead, unless Chloe raises.');
-      await fits(page, 'last');
-      assert.deepEqual(await buttons(), [
-        ['181 on Pass', '181 on Don’t pass'],
-        ['50 on Pass', '50 on Don’t pass'],
-      ]);
-      await page.evaluate('node.isSlow = true');
-      await press(page, '#chase-contrary');
-      assert.ok((await sent(page)).includes('bet dont_pass 181'));
-    })
-    .then(async () => {
-      /** @type {[Parameters<typeof at>[1], string, string[]][]} */
-      const cases = [
-        [{ score: 300, rivalBets: { pass: 50 } }, 'Win 251 while Chloe loses', ['251 on Don’t pass']],
-        [{ score: 25 }, 'No line bet can close that gap.', ['Cautious', 'Contrary']],
-        [{ score: 620 }, 'Bet as Chloe does to stay ahead.', ['Cautious', 'Bold', 'Contrary']],
-      ];
-      for (const [options, advice, main] of cases) {
-        await screens.open(last(options), { size }, async (page) => {
-          await says(page, '#stake-need', advice);
-          assert.deepEqual([await read(page, '#ways .primary b'), await faultsOf(page)], [main, []]);
-        });
-      }
+  return screens.open(last({}), { size }, async (page) => {
+    const buttons = async () => [await read(page, '#ways .primary b'), await read(page, '#ways button:not(.primary)')];
+    await says(page, '#stake-need', 'You are 130 behind Chloe. Win 181 to finish ahead, unless Chloe raises.');
+    await fits(page, 'last');
+    assert.deepEqual(await buttons(), [
+      ['181 on Pass', '181 on Don’t pass'],
+      ['50 on Pass', '50 on Don’t pass'],
+    ]);
+    await page.evaluate('node.isSlow = true');
+    await press(page, '#chase-contrary');
+    assert.ok((await sent(page)).includes('bet dont_pass 181'));
+  });
+});
+
+test('the last come-out hides the bets that are impossible', async () => {
+  /** @type {[Parameters<typeof at>[1], string, string[]][]} */
+  const cases = [
+    [{ score: 300, rivalBets: { pass: 50 } }, 'Win 251 while Chloe loses', ['251 on Don’t pass']],
+    [{ score: 25 }, 'No line bet can close that gap.', ['Cautious', 'Contrary']],
+    [{ score: 620 }, 'Bet as Chloe does to stay ahead.', ['Cautious', 'Bold', 'Contrary']],
+  ];
+  for (const [options, advice, main] of cases) {
+    await screens.open(last(options), { size }, async (page) => {
+      await says(page, '#stake-need', advice);
+      assert.deepEqual([await read(page, '#ways .primary b'), await faultsOf(page)], [main, []]);
     });
+  }
 });
 
 test('a missed stake is announced, and an absence adds up, also after a reload', () =>

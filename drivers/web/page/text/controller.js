@@ -36,7 +36,7 @@ export const words = {
   },
   /** For another player, and for the page's own. */
   news: {
-    bust: ['{name} is bust!', 'You still get every stake. Climb back!'],
+    bust: ['{name} is bust!', 'You can still bet every stake.'],
     lead: ['{name} takes the lead!', 'You take the lead!'],
     big_win: ['{name} won {n}!', ''],
     big_loss: ['{name} lost {n}!', ''],
