@@ -34,7 +34,7 @@ export const words = {
     reason: 'Four programs in this tab make them together.',
     crash: 'Crash one',
     cheat: 'Make one cheat',
-    standingIn: 'Playing for you. Touch the phone to take over.',
+    standingIn: 'Playing for you. Tap to take over.',
     openTable: 'Play at an open table',
   },
 
