@@ -87,7 +87,7 @@ function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
   return { open, closed };
 }
 
-/** Shows the end of a night. @param {ReturnType<typeof played>} night @param {Partial<Parameters<Screens['open']>[1]>} options @param {(page: Page) => Promise<void>} check */
+/** Shows the end of a night. @param {Record<'open' | 'closed', import('./scenes.js').Answers>} night @param {Partial<Parameters<Screens['open']>[1]>} options @param {(page: Page) => Promise<void>} check */
 const atEnd = ({ open, closed }, options, check) =>
   screens.open(open, { size, ...options }, async (page) => {
     await page.locator('#goal[data-played="23"]').waitFor({ state: 'attached' });
