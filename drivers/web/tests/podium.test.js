@@ -144,11 +144,11 @@ test('the ending has a podium, awards, wins, a sum and who wants a rematch', () 
       'Nora 1st 730 2 wins',
       'Ben 2nd 545',
       'Cleo 3rd 410',
-      'Comeback kid Climbed 185 from a low You 2nd Start 500 Won +425 Lost −355 Missed −25 Score = 545',
+      'Comeback kid Climbed 185 after a fall You 2nd Start 500 Won +425 Lost −355 Missed −25 Score = 545',
     ]);
     assert.deepEqual(await read(page, '#closing-standings tbody tr, #closing .score-check'), [
       '1 Nora 2 wins Jackpot Won 230 on one roll 730',
-      '2 Ben (you) Comeback kid Climbed 185 from a low 545',
+      '2 Ben (you) Comeback kid Climbed 185 after a fall 545',
       '3 Cleo Hot shooter Threw 4 winners for Pass 410',
       '4 Dev 1 win Rebel Bet Don’t pass 9 times 275',
       'Final scores checked on this device, from 79 rolls.',

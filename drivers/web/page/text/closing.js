@@ -61,7 +61,7 @@ export const words = {
   /** Each award's title, its fact, and the fact for a value of 1. A fact does not claim that nobody did better. */
   awards: /** @type {Record<string, string[]>} */ ({
     big_win: ['Jackpot', 'Won {n} on one roll'],
-    comeback: ['Comeback kid', 'Won back {n}'],
+    comeback: ['Comeback kid', 'Climbed {n} after a fall'],
     front_runner: ['Front runner', 'In the lead {n} times', 'In the lead once'],
     streak: ['On a roll', 'Won {n} come-outs in a row', 'Won a come-out'],
     hot_shooter: ['Hot shooter', 'Threw {n} winners for Pass', 'Threw a winner for Pass'],
