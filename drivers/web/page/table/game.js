@@ -267,9 +267,9 @@ export class Game extends EventTarget {
   }
 
   /** Whether a view has a pause that may be over in a moment. It is then read again. @param {PlayerView} seat */
-  #isBlink({ hosting, point, round }) {
+  #isBlink({ hosting, round }) {
     const isNew = hosting?.paused && !this.seat?.hosting?.paused && this.seat?.round === round;
-    if (!isNew || point || !this.night.tournament) {
+    if (!isNew || !this.night.tournament) {
       this.#pausedAt = null;
       return false;
     }
