@@ -158,4 +158,5 @@ game.changed();
 /** @type {HTMLElement | null} */ (tapped)?.click();
 if (lacksSpareKey)
   void later(() => import('./menu/return-link.js')).then(({ offerReturnLink }) => offerReturnLink(game));
-void preload();
+// In the frames of the sandbox, this would only compete with the first roll.
+if (window.top === window) void preload();
