@@ -61,7 +61,7 @@ export class Panel {
     );
   });
   #target = h('b', { 'aria-hidden': 'true' });
-  /** Announces the summary while the panel is closed. */
+  /** Announces the summary while the panel is closed, once the visitor has used a control. */
   #announcer = h('p', { id: 'announcer', class: 'heard', role: 'status' });
   #hint = h('p', { id: 'control-hint', role: 'status' });
   #cards = VALIDATORS.map(() => h('span'));
@@ -203,7 +203,7 @@ export class Panel {
     const sentence = summary.fact + summary.reason;
     if (sentence !== this.#sentence) {
       this.#sentence = sentence;
-      tell(this.#announcer, this.#isOpen ? '' : sentence);
+      tell(this.#announcer, this.#isOpen || !this.#network.wasControlled ? '' : sentence);
       tell(this.#hint, '');
     }
     this.#strip.draw(status, speed === SPEEDS.paused);

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { WIDE, arrive, closePages, press } from './people.js';
-import { Site, WAY, playTournament, screenOf, showsRoll, weigh } from './sandbox.js';
+import { FIRST_BET_BYTES, Site, WAY, playTournament, screenOf, showsRoll, weigh } from './sandbox.js';
 import { SIZES, audit, shoot } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -53,14 +53,14 @@ test('the sandbox opens on the first stake, and one tap brings a roll that phone
   const [phone, tv] = await Promise.all([screenOf(page, 'phone'), screenOf(page, 'tv')]);
   await phone.locator(WAY).waitFor();
   await tv.locator('#tv-show').waitFor();
-  t.diagnostic(`${await weigh(site)} bytes`);
+  const bytes = await weigh(site);
+  t.diagnostic(`${bytes} bytes`);
 
   const [set, hand] = await Promise.all(['#room-tv', '#room-phone'].map((id) => page.locator(id).boundingBox()));
   assert.ok(set && hand && set.x + set.width < hand.x && set.width > 2 * hand.width);
   assert.ok(hand.x + hand.width <= WIDE.width && hand.y + hand.height <= WIDE.height);
   for (const screen of [page, phone, tv]) {
     const words = await screen.evaluate(() => document.body.innerText);
-    // The button's states are for screen readers.
     assert.doesNotMatch(words, /validator|quorum|\bviews?\b/i);
   }
   await shoot(page, 'room-first');
@@ -72,6 +72,7 @@ test('the sandbox opens on the first stake, and one tap brings a roll that phone
   await shows(tv, '#tv-check', /checked/i);
   assert.equal(await tv.locator('#tv-scores [data-score]').count(), 4);
   assert.deepEqual((await page.context().storageState()).origins, []);
+  assert.ok(bytes <= FIRST_BET_BYTES, `${bytes} bytes`);
 });
 
 test('a tournament ends on the same podium on both screens, and the rematch starts another', async () => {

@@ -25,7 +25,7 @@ import { sizeRatio } from './source.js';
 
 const BASE = '/games/craps/';
 /** The limit on the compressed files that the first bet needs. */
-const FIRST_BET_BYTES = 2_000_000;
+export const FIRST_BET_BYTES = 2_000_000;
 /** The button that bets a tournament's stake on Pass. */
 export const WAY = '#way-cautious[aria-disabled="false"]';
 
@@ -95,7 +95,7 @@ export class Site {
   }
 }
 
-/** Returns the compressed size of the files that were requested, and fails if it is too large. @param {Site} site */
+/** Returns the compressed size of the files that were requested. @param {Site} site */
 export async function weigh(site) {
   const names = [...new Set(site.requests)];
   const ratios = new Map([
@@ -106,7 +106,6 @@ export async function weigh(site) {
     gzipSync(await site.read(name), { level: 9 }).length / (ratios.get(name) ?? 1);
   const total = Math.round((await Promise.all(names.map(sizeOf))).reduce((sum, size) => sum + size));
   assert.ok(names.includes('sandbox/sandbox.wasm') && names.includes('node.wasm'), names.join());
-  assert.ok(total <= FIRST_BET_BYTES, `${total} bytes`);
   return total;
 }
 

@@ -11,7 +11,7 @@ import { DOUBLE_TAP_MS } from '../page/ui/taps.js';
 import { launch, renderersOf } from './browser.js';
 import { playSandbox } from './one-player.js';
 import { PATIENCE, WIDE, arrive, button, choose, closePages, hasChips, press, wrong } from './people.js';
-import { Site, enter, fits, isOffered, play, weigh } from './sandbox.js';
+import { FIRST_BET_BYTES, Site, enter, fits, isOffered, play, weigh } from './sandbox.js';
 import { SIZES, audit, drawn, shoot } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -76,7 +76,8 @@ test('one tap leads to a seat, a bet and a verified roll, from a few files of th
   await page.locator('.one-tab', { hasText: ONE_TAB }).waitFor();
 
   // The first bet needs no file that has not loaded yet.
-  t.diagnostic(`${await weigh(site)} bytes`);
+  const bytes = await weigh(site);
+  t.diagnostic(`${bytes} bytes`);
 
   await audit(page);
   await playSandbox({
@@ -102,6 +103,7 @@ test('one tap leads to a seat, a bet and a verified roll, from a few files of th
     urls.filter((url) => !url.replace(/^(GET|HEAD) /, '').startsWith(site.root)),
     [],
   );
+  assert.ok(bytes <= FIRST_BET_BYTES, `${bytes} bytes`);
 });
 
 test('the ordinary page links to the sandbox, and requests none of its files', async () => {
