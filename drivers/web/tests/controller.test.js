@@ -69,7 +69,7 @@ test('a newcomer reads at most 25 words before the first bet, and sees no countd
     assert.ok(words.length >= 15 && words.length <= 25, words.join(' '));
     assert.deepEqual(await read(page, '#play button, #timer, #felt, #tray'), [
       '10 Cautious With the dice , 10 chips',
-      '10 Bold Same, but riskier , 10 chips',
+      '10 Bold Riskier , 10 chips',
       '10 Contrary Against the dice , 10 chips',
     ]);
   }));

@@ -29,7 +29,7 @@ const text = {
   offline: 'offline',
   toTournament: 'Make it a tournament',
   goal: 'Top score wins',
-  soon: 'Starting soon',
+  tournament: 'Tournament',
   holders: ['Reigning champion', 'Reigning champions'],
 };
 /** The most holders on the throne. Further ones are listed with the other players. */
@@ -76,7 +76,7 @@ export class LobbyView {
     const [isTournament, isHost] = [night.tournament !== null, hostLink.state !== null];
     mark(this.#element, { 'data-host': isHost, 'data-tournament': isTournament });
     this.#offer.hidden = hostLink.state?.night?.tournament !== null;
-    tell(this.#title, isTournament ? text.soon : text.terms);
+    tell(this.#title, isTournament ? text.tournament : text.terms);
     const terms = isTournament ? [] : describeTerms(night.terms);
     redraw(this.#terms, terms, () => terms.map((term) => h('li', {}, term)));
     this.#drawPeople(isTournament);

@@ -70,7 +70,7 @@ export const words = {
   /** Each way's name, its bet, and that for a newcomer. */
   ways: {
     cautious: ['Cautious', 'On Pass', 'With the dice'],
-    bold: ['Bold', 'On Pass, then odds', 'Same, but riskier'],
+    bold: ['Bold', 'On Pass, then odds', 'Riskier'],
     contrary: ['Contrary', 'On Don’t pass', 'Against the dice'],
   },
   stake: '{n} on {side}',
