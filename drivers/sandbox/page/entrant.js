@@ -8,6 +8,7 @@
 
 import { positionOf } from '../night/rules.js';
 import { retry } from '../node/server.js';
+import { byId } from '../ui/dom.js';
 import { execute } from '../ui/forms.js';
 import { words } from './text.js';
 
@@ -38,6 +39,7 @@ export class Entrant {
     network.addEventListener('change', () => this.#play());
     game.addEventListener('change', () => this.#play());
     this.#standIn(network.wasControlled);
+    focusFirstStake();
   }
 
   /** Takes the chips and a seat, upon which the house starts. The page itself sits down at a rematch. */
@@ -78,4 +80,15 @@ export class Entrant {
     if (due && !hasLineBet) return { type: 'bet', table, round, bet: 'pass', amount: due };
     return isShooter && !seat.cannot_roll && waited >= THROW_MS ? { type: 'roll', table, round } : null;
   }
+}
+
+/** The visitor has pressed no button to join, so nothing else puts the keyboard on the first bet. */
+function focusFirstStake() {
+  const observer = new MutationObserver(() => {
+    const button = document.getElementById('way-cautious');
+    if (!button?.getClientRects().length) return;
+    observer.disconnect();
+    if (document.hasFocus() && document.activeElement === document.body) button.focus({ preventScroll: true });
+  });
+  observer.observe(byId('play'), { subtree: true, childList: true, attributeFilter: ['hidden', 'aria-disabled'] });
 }
