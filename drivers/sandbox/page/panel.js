@@ -101,9 +101,9 @@ export class Panel {
   }
 
   /** Opens the panel, and takes a step of its tour. @param {number} step From 0. */
-  take(step) {
+  runStep(step) {
     this.open();
-    this.#tour.take(step);
+    this.#tour.runStep(step);
     this.#tour.element.querySelectorAll('button')[step]?.focus();
   }
 

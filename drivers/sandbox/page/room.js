@@ -83,7 +83,7 @@ export class Room {
   /** The invitation to break the validators, below the TV. */
   #offer() {
     const step = (/** @type {string} */ id, /** @type {string} */ label, /** @type {number} */ number) =>
-      h('button', { id, type: 'button', onclick: () => this.#panel.take(number) }, label);
+      h('button', { id, type: 'button', onclick: () => this.#panel.runStep(number) }, label);
     return h(
       'section',
       { id: 'room-offer', 'aria-labelledby': 'room-claim' },

@@ -20,7 +20,7 @@ export class Tour {
   #showProof;
   #checkRoll;
   #buttons = words.tour.steps.map((_, step) =>
-    h('button', { type: 'button', 'data-step': step + 1, onclick: () => this.take(step) }),
+    h('button', { type: 'button', 'data-step': step + 1, onclick: () => this.runStep(step) }),
   );
   element = h('div', { id: 'tour', role: 'group', 'aria-label': words.tour.label }, ...this.#buttons);
   /** The step to suggest. */
@@ -53,7 +53,7 @@ export class Tour {
   }
 
   /** @param {number} step */
-  take(step) {
+  runStep(step) {
     this.#next = Math.max(this.#next, step + 1);
     if (step === VERIFY) this.#verify();
     else if (step !== CHEAT) this.#keepDown(this.#isTaken(step) ? step : step + 1);
