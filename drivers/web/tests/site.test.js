@@ -9,7 +9,9 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { Linter } from 'eslint';
 import { pageFiles, pathOf } from './source.js';
 
 const SCRIPT = '<script type="module" src="main.js"></script>';
@@ -47,6 +49,19 @@ function assertFails(message, ...args) {
   assert.equal(status, 1);
 }
 
+/** Returns a script's tokens with their lines, a style sheet without its comments, or any other file. @param {string} name @param {Buffer} bytes */
+function codeOf(name, bytes) {
+  if (name.endsWith('.css'))
+    return String(bytes)
+      .replace(/\s*\/\*.*?\*\/\s*|\s+/gs, ' ')
+      .replace(/ +/g, ' ')
+      .trim();
+  if (!name.endsWith('.js')) return bytes;
+  const linter = new Linter();
+  linter.verify(String(bytes), { linterOptions: { noInlineConfig: true } });
+  return linter.getSourceCode().ast.tokens.map(({ value, loc }) => `${loc.start.line} ${value}`);
+}
+
 /** Starts the server, and returns the address that it prints. @param {string[]} args */
 async function serve(...args) {
   const child = spawn('python3', [join(checkout, 'sandbox/site'), ...args]);
@@ -69,7 +84,8 @@ for (const newline of ['\n', '\r\n']) {
     for (const [name, path] of await pageFiles()) {
       if (name === 'index.html') continue;
       const source = { 'files.txt': 'web/files.txt' }[name];
-      assert.ok(read(`my site/${name}`).equals(source ? read(source) : readFileSync(path)), name);
+      const expected = codeOf(name, source ? read(source) : readFileSync(path));
+      assert.ok(isDeepStrictEqual(codeOf(name, read(`my site/${name}`)), expected), name);
     }
     const links = ['panel', 'views', 'sandbox', 'room'].map(
       (name) => `<link rel="stylesheet" href="sandbox/${name}.css">`,
@@ -81,7 +97,9 @@ for (const newline of ['\n', '\r\n']) {
       String(read('my site/sandbox.html')).replace(/<meta name="description".*">/, ''),
       index.replace(SCRIPT, entry).replace("'none';", "'none'; frame-src 'self';"),
     );
-    assert.ok(read('my site/sandbox/main.js').equals(read('sandbox/page/main.js')));
+    for (const name of readdirSync(join(checkout, 'sandbox/page')))
+      assert.deepEqual(codeOf(name, read(`my site/sandbox/${name}`)), codeOf(name, read(`sandbox/page/${name}`)));
+    assert.doesNotMatch(String(read('my site/main.js')), /@module/);
     assert.ok(read('my site/sandbox/licences.txt').equals(read('sandbox/built/licences.txt')));
     assert.ok(read('my site/sandbox/sandbox.wasm').equals(gunzipSync(read('sandbox/built/sandbox.wasm.gz'))));
   });
@@ -123,11 +141,11 @@ test('a second run replaces its own files, and no others', () => {
 
   rmSync(join(checkout, 'out/index.html'));
   assert.equal(site('out').status, 0);
-  edit('web/page/main.js', () => '// newer');
+  edit('web/page/main.js', () => 'newer();');
   assert.equal(site('out').status, 0);
-  assert.deepEqual([read('out/main.js'), read('out/CNAME')].map(String), ['// newer', 'mine']);
+  assert.deepEqual([read('out/main.js'), read('out/CNAME')].map(String), ['newer();', 'mine']);
 
-  edit('out/main.js', () => '// edited');
+  edit('out/main.js', () => 'edited();');
   assertFails(/must not overwrite: main\.js\./, 'out');
   assertFails(/cannot write the site: .* Choose another directory/, 'out/CNAME');
 });
@@ -149,8 +167,8 @@ test('the server leads to the sandbox, and sends only the site, with its types a
   assert.equal((await fetch(`${url.origin}/manual/`)).url, `${url.origin}/manual/index.html`);
   for (const [name, type, source] of /** @type {const} */ ([
     ['index.html', 'text/html; charset=utf-8', read('out/index.html')],
-    ['sandbox/main.js?retry=1', 'text/javascript; charset=utf-8', read('sandbox/page/main.js')],
-    ['sandbox/sandbox.css', 'text/css; charset=utf-8', read('sandbox/page/sandbox.css')],
+    ['sandbox/main.js?retry=1', 'text/javascript; charset=utf-8', read('out/sandbox/main.js')],
+    ['sandbox/sandbox.css', 'text/css; charset=utf-8', read('out/sandbox/sandbox.css')],
     ['node.wasm', 'application/wasm', read('web/built/node.wasm')],
     ['sandbox/sandbox.wasm', 'application/wasm', gunzipSync(read('sandbox/built/sandbox.wasm.gz'))],
   ])) {
@@ -172,7 +190,7 @@ test('the server leads to the sandbox, and sends only the site, with its types a
 test('a second server takes a free port, revalidates cached files, and both stop cleanly', async () => {
   const first = await serve();
   assertFails(/cannot listen on port \d+: .* omit --port/, '--port', first.url.port);
-  edit('web/page/main.js', () => '// newer');
+  edit('web/page/main.js', () => 'newer();');
   const second = await serve();
   assert.notEqual(second.url.port, first.url.port);
 
