@@ -299,7 +299,10 @@ test('every text of the main button fits the smallest phone', () =>
             return line.scrollWidth > line.clientWidth;
           }),
         ),
-      Object.values(words.go),
+      // A tournament's controller has a wider button, and `ways.test.js` checks it.
+      Object.entries(words.go).flatMap(([state, texts]) =>
+        /^(hasDice|yourDice|waitingFor)$/.test(state) ? [] : [texts],
+      ),
     );
     assert.deepEqual(clipped, []);
   }));

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after as afterAll, before, test } from 'node:test';
+import { words } from '../page/text/table.js';
 import { choose, press } from './people.js';
 import { after, scene, withNight } from './scenes.js';
 import { SIZES, Screens, centre, drawn, sent, shoot, show, touch } from './screens.js';
@@ -242,3 +243,51 @@ test('no player can end a fair tournament’s rest', () => {
     assert.equal(await page.locator('#ways:visible, #open-felt:visible').count(), 0);
   });
 });
+
+test('every text of the controller’s main button fits the smallest phone', () =>
+  screens.open(at(1, { bets: { pass: 10 } }), { size, prepare }, async (page) => {
+    const button = page.locator('#controller #go');
+    await button.waitFor();
+    const labels = Object.values(words.go).map(([label = '']) => label.replace('{who}', 'Maya'));
+    const isClipped = (/** @type {Element} */ button, /** @type {string[]} */ labels) =>
+      labels.filter((label) => {
+        const line = Object.assign(/** @type {Element} */ (button.children[0]), { textContent: label });
+        return line.scrollWidth > line.clientWidth;
+      });
+    assert.deepEqual(await button.evaluate(isClipped, labels), []);
+  }));
+
+test('a refused Ready is sent again', () =>
+  screens.open(at(1), { size, prepare }, async (page) => {
+    await page.locator('#way-bold[aria-disabled="false"]').waitFor();
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 5000));
+    /** @param {ReturnType<typeof at>} answers @param {string} refusal */
+    const set = (answers, refusal) =>
+      page.evaluate(
+        ({ answers, refusal }) => Object.assign(/** @type {any} */ (window).node, { refusal }).set(answers),
+        {
+          answers,
+          refusal,
+        },
+      );
+    const sentAfter = (/** @type {number} */ ms) => page.clock.runFor(ms).then(() => sent(page));
+    await set(at(1, { bets: { pass: 10 } }), 'busy');
+    assert.deepEqual(await sentAfter(1000), ['ready']);
+    await set(at(1, { bets: { pass: 10 } }), '');
+    assert.deepEqual([await sentAfter(2000), await sentAfter(5000)], [['ready'], []]);
+  }));
+
+test('Ready waits while the odds of the bold way cannot be bet yet', () =>
+  screens.open(at(1), { size, prepare }, async (page) => {
+    await page.locator('#way-bold[aria-disabled="false"]').waitFor();
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 5000));
+    const point = at(1, { isPoint: true, bets: { pass: 10 } });
+    point.seat.choices = point.seat.choices.filter((/** @type {{bet: string}} */ { bet }) => bet !== 'odds:pass');
+    // The point is on as soon as the bet is final.
+    await page.evaluate((answers) => {
+      document.getElementById('way-bold')?.click();
+      return /** @type {any} */ (window).node.set(answers);
+    }, point);
+    const sentAfter = (/** @type {number} */ ms) => page.clock.runFor(ms).then(() => sent(page));
+    assert.deepEqual([await sentAfter(2000), await sentAfter(3000)], [['bet pass 10'], ['ready']]);
+  }));

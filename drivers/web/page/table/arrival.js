@@ -8,6 +8,8 @@
 
 /** The time after which a night counts as ordinary. Through a gateway, a request can take a minute to fail. */
 const TIMEOUT_MS = 8000;
+/** The further time for a tournament's parts to load. Without them, the felt still takes the stake. */
+const LOADING_MS = 30_000;
 
 export class Arrival {
   #game;
@@ -40,5 +42,6 @@ export class Arrival {
     const terms = await this.#game.node.nightTerms(host).catch(() => null);
     clearTimeout(timer);
     if (terms?.table !== id || !terms.tournament) settle();
+    else setTimeout(settle, LOADING_MS);
   }
 }

@@ -10,8 +10,10 @@
  * @module
  */
 
+import { sleep } from '../node/server.js';
 import { words } from '../text/table.js';
 import { entryOf, lineOf } from '../tournament/entry.js';
+import { ofTab } from '../ui/stored.js';
 
 /** @typedef {import('./game.js').Game} Game */
 /** @typedef {{type: 'ready' | 'roll' | 'pass_dice', key: string, waitMs: number}} Step A step is taken once per `key`. */
@@ -22,6 +24,8 @@ const PROMPT_MS = 1500;
 const [BETTING_MS, COME_OUT_MS] = [5000, 10_000];
 /** A tournament's times: for a second thought, for a player at the felt, and for a shooter's roll and stake. */
 const [THOUGHT_MS, FELT_MS, ROLL_MS, STAKE_MS] = [4000, 8000, 8000, 12_000];
+/** The delay before a tournament's Ready is sent again. */
+const RETRY_MS = 2000;
 /** The chain's default time until an absent player loses the seat. */
 const UNATTENDED_MS = 30 * 60_000;
 
@@ -132,8 +136,10 @@ export class Autopilot {
       return isWanted ? { type: 'pass_dice', key, waitMs: hasSkipped ? THOUGHT_MS : STAKE_MS } : null;
     }
     if (!players.some(({ isYou, awaited }) => isYou && awaited) || (entry.due && !hasSkipped)) return null;
+    // After a reload, the odds of the bold way wait for the controller to load.
+    const owesOdds = Boolean(seat.point && ofTab.get('bold'));
     // The last stake may need an answer to a rival's.
-    const isDeciding = hasSkipped || (entry.left === 1 && !seat.point);
+    const isDeciding = hasSkipped || owesOdds || (entry.left === 1 && !seat.point);
     return { type: 'ready', key, waitMs: this.isFeltOpen ? FELT_MS : isDeciding ? THOUGHT_MS : 0 };
   }
 
@@ -143,19 +149,24 @@ export class Autopilot {
     this.#step = step;
     if (!step) return;
     this.#dueAt = performance.now() + step.waitMs;
-    this.#timer = window.setTimeout(() => this.#take(step), step.waitMs);
+    this.#timer = window.setTimeout(() => void this.#take(step), step.waitMs);
   }
 
   /** @param {Step} step */
-  #take({ type, key }) {
+  async #take({ type, key }) {
     const game = this.#game;
     if (!game.seat) return;
     const { table, round } = game.seat;
     this.#taken[type] = key;
     const isUnattended = Date.now() - this.#touchedAt > UNATTENDED_MS;
     const passed = game.night.tournament ? '' : words.did.passedBroke;
-    // The player did not ask for this, so a refusal is not shown. The main button remains.
-    if (isUnattended) void game.act({ type: 'stand', table }, words.did.unseated, () => '');
-    else void game.act({ type, table, round }, type === 'pass_dice' ? passed : '', () => '');
+    // The player did not ask for this, so a refusal is not shown.
+    if (isUnattended) return void game.act({ type: 'stand', table }, words.did.unseated, () => '');
+    const played = await game.act({ type, table, round }, type === 'pass_dice' ? passed : '', () => '');
+    // A tournament has no button with which the player could send Ready again.
+    if (played || type !== 'ready' || !game.night.tournament) return;
+    await sleep(RETRY_MS);
+    if (this.#taken.ready === key) delete this.#taken.ready;
+    this.#plan();
   }
 }

@@ -30,7 +30,7 @@ const READMISSION_MS = 6000;
 /** How long a closed table's last roll is shown. */
 const LAST_ROLL_MS = 5000;
 /** A tournament's host restarts the betting time with a shorter pause than this, which is not shown. */
-const BLINK_MS = 1500;
+const [BLINK_MS, BLINK_POLL_MS] = [1500, 150];
 
 /**
  * Words a refusal for players.
@@ -243,6 +243,7 @@ export class Game extends EventTarget {
     this.#isReading = false;
   }
 
+  /** @returns {Promise<void>} */
   async #read() {
     const id = this.#id;
     if (id === null) {
@@ -250,7 +251,9 @@ export class Game extends EventTarget {
       return;
     }
     const scene = since(await this.node.scene(id), this.night.firstRound);
-    if (id !== this.#id || this.#isBlink(scene.seat)) return;
+    if (id !== this.#id) return;
+    // The reader may be waiting to see its own bet, so this reading goes on.
+    if (this.#isBlink(scene.seat)) return sleep(BLINK_POLL_MS).then(() => this.#read());
     const { seat, table, roll } = scene;
     if (this.seat) this.#tellChanges(this.seat, seat);
     else [this.#firstRound, this.#thrownRound, this.#settledRound] = [seat.round, seat.round - 1, 0];
@@ -266,16 +269,14 @@ export class Game extends EventTarget {
     this.dispatchEvent(new CustomEvent(roll.round < this.#firstRound ? 'found' : 'roll', { detail: roll.own }));
   }
 
-  /** Whether a view has a pause that may be over in a moment. It is then read again. @param {PlayerView} seat */
+  /** Whether a view has a pause that may be over in a moment. @param {PlayerView} seat */
   #isBlink({ hosting, round }) {
     const isNew = hosting?.paused && !this.seat?.hosting?.paused && this.seat?.round === round;
     if (!isNew || !this.night.tournament) {
       this.#pausedAt = null;
       return false;
     }
-    const left = (this.#pausedAt ??= performance.now()) + BLINK_MS - performance.now();
-    if (left > 0) setTimeout(() => void this.refresh(), left);
-    return left > 0;
+    return performance.now() < (this.#pausedAt ??= performance.now()) + BLINK_MS;
   }
 
   /** Sends an operation, and once more if such a pause was in its way. @param {Operation} operation @param {(message: string) => void} onDelay */
