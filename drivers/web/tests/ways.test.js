@@ -260,7 +260,7 @@ test('every text of the controller’s main button fits the smallest phone', () 
 test('a refused Ready is sent again', () =>
   screens.open(at(1), { size, prepare }, async (page) => {
     await page.locator('#way-bold[aria-disabled="false"]').waitFor();
-    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 5000));
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 30_000));
     /** @param {ReturnType<typeof at>} answers @param {string} refusal */
     const set = (answers, refusal) =>
       page.evaluate(
@@ -280,7 +280,7 @@ test('a refused Ready is sent again', () =>
 test('Ready waits while the odds of the bold way cannot be bet yet', () =>
   screens.open(at(1), { size, prepare }, async (page) => {
     await page.locator('#way-bold[aria-disabled="false"]').waitFor();
-    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 5000));
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 30_000));
     const point = at(1, { isPoint: true, bets: { pass: 10 } });
     point.seat.choices = point.seat.choices.filter((/** @type {{bet: string}} */ { bet }) => bet !== 'odds:pass');
     // The point is on as soon as the bet is final.

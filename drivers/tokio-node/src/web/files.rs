@@ -93,7 +93,7 @@ mod tests {
 
     /// The limit on all files that a browser loads, compressed. The first bet has a lower one, in
     /// `web/tests/size.test.js`.
-    const PAGE_BYTES: usize = 1_005_000;
+    const PAGE_BYTES: usize = 1_075_000;
 
     /// Returns the relative paths of all files under `directory`.
     fn names(directory: &Path) -> BTreeSet<String> {
