@@ -310,16 +310,17 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     }
     let winner = host.prints("maya wins the tournament with").await;
     play.prints(&winner).await;
+    play.prints(&host.prints("Award for maya. ").await).await;
+    let advice = play.prints("To ask for a rematch: ").await;
     assert!(!play.take_output().contains("removed you"));
     let score = winner.rsplit(' ').next().unwrap();
     assert!(host.runs(&["standings", "--nights"]).await.ends_with(&format!("maya, score {score}")));
     let csv = host.runs(&["standings", "--tonight", "--csv", "--wide"]).await;
     assert!(csv.lines().nth(1).unwrap().ends_with(&format!(",1,0,{score},0")), "{csv}");
 
-    let award = host.prints("Award for maya. ").await;
-    play.prints(&award).await;
-    let advice = play.prints("To ask for a rematch: bitcraps ").await;
-    maya.runs(&Vec::from_iter(advice.split_once("bitcraps ").unwrap().1.split(' '))).await;
+    // The advice begins with the program and its data directory.
+    let command = advice.split(' ').skip_while(|word| *word != "chat");
+    maya.runs(&Vec::from_iter(command)).await;
     host.prints("maya asks for a rematch; type: again").await;
     assert!(host.runs(&["status"]).await.contains("maya asks for a rematch"));
     host.types("again").await;
