@@ -82,7 +82,7 @@ test('a tournament ends on the same podium on both screens, and the rematch star
   const standings = await standingsOf(phone);
   assert.deepEqual(standings.map((row) => row.split(',')[0]).sort(), ['1', '2', '3', '4']);
   assert.deepEqual(await standingsOf(tv), standings);
-  await shows(phone, '#closing', /Scores checked/);
+  await shows(phone, '#closing', /scores checked/i);
   await phone.locator('#closing-rematch').waitFor();
   await shoot(page, 'room-podium');
 
