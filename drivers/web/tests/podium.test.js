@@ -261,6 +261,9 @@ test('there is no podium until the check has ended, and an alarm is on the first
       'The tournament is over',
       'Checking the scores…',
     ]);
+    await show(page, { ...night.closed, status: { ...night.closed.status, online: false } });
+    await page.locator('#closing-detail', { hasText: 'once it has reconnected' }).waitFor();
+    assert.deepEqual(await read(page, '#closing-podium li, [data-winner]'), []);
     const alarms = [`The host gives ${BEN} a score of 900, but the rolls give a score of 545.`];
     await show(page, played([545, 730, 410], { report: { alarms } }).closed);
     const alarm = page.locator('#closing .score-alarm', { hasText: 'gives Ben a score of 900' });

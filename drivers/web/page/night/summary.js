@@ -108,7 +108,8 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
       : null;
   /** @type {'complete' | 'loading' | 'missing'} */
   const state = isComplete ? 'complete' : isLoading ? 'loading' : 'missing';
-  const isChecking = isOnline && !report?.is_computed && (Boolean(report?.wanted_roll) || state === 'loading');
+  const isChecking = !report?.is_computed && (Boolean(report?.wanted_roll) || (isOnline && state === 'loading'));
+  const pending = isChecking && words.verdict[isOnline ? 'checking' : 'checkingLater'];
   const date = new Date(night.started_ms - record.leadMs).toLocaleDateString('en-GB', {
     day: 'numeric',
     month: 'long',
@@ -120,7 +121,7 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
     name: record.name || name,
     subject: say(words.subject, { n: night.night, date }),
     kind,
-    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record, isChecking) : verdictOf(rows)),
+    ...(night.is_open ? interimOf(rows) : isScored ? championsOf(rows, record, pending) : verdictOf(rows)),
     isScored,
     isFinale: isScored && !night.is_open,
     check: checkOf(record, nameOf),
@@ -153,11 +154,12 @@ function interimOf(rows) {
 /**
  * Names a tournament's winners, if the page has its last scores, and has checked them as far as it can.
  *
- * @param {Row[]} rows @param {import('./record.js').NightRecord} record @param {boolean} isChecking
+ * @param {Row[]} rows @param {import('./record.js').NightRecord} record
+ * @param {string | false} pending Why no winner can be named yet.
  */
-function championsOf(rows, { tournament, hasFinalScores }, isChecking) {
+function championsOf(rows, { tournament, hasFinalScores }, pending) {
   const { verdict } = words;
-  if (isChecking) return { winners: [], title: verdict.over, detail: verdict.checking };
+  if (pending) return { winners: [], title: verdict.over, detail: pending };
   if (tournament && progressOf(tournament).left && !hasFinalScores)
     return { winners: [], title: verdict.over, detail: verdict.stale };
   const winners = rows.filter(({ place }) => place === 1);

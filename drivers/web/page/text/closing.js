@@ -38,6 +38,7 @@ export const words = {
     over: 'The tournament is over',
     stale: 'These scores may not be the last. The host’s computer has the final ones.',
     checking: 'Checking the scores…',
+    checkingLater: 'This page names the winner once it has reconnected and checked the scores.',
     champion: '{who} wins the tournament',
     score: 'Final score: {n}.',
     margin: 'Final score: {n}, ahead by {gap}.',
