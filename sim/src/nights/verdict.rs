@@ -84,7 +84,8 @@ impl Game {
         Ok(())
     }
 
-    /// Requires that the first roll is not thrown while a page reads, unless the host was away.
+    /// Requires that the first roll is not thrown while a page reads, unless the host was away or,
+    /// without fair terms, a program could still bet.
     pub(super) fn check_first_stakes(&mut self) -> Result<(), Violation> {
         let now = self.network.now;
         let is_directed = self.host.as_ref().is_some_and(|host| !host.is_blocked(now));
@@ -94,16 +95,28 @@ impl Game {
             return Ok(());
         };
         let is_thrown = table.round().0 > 1 || !matches!(table.phase(), Phase::Betting { .. });
+        let is_page = |machine: usize| {
+            self.network.machines[machine].is_light
+                && self.network.machines[HOST].links.contains_key(&machine)
+        };
+        let has_betting_program = table.seats().iter().any(|seat| {
+            let is_theirs = |person: &&Person| person.key.0 == seat.player.0;
+            let person = self.people.iter().find(is_theirs);
+            !seat.ready && !seat.leaving && !person.is_some_and(|person| is_page(person.machine))
+        });
+        if has_betting_program && !self.plan.is_fair {
+            self.facts.readers.clear();
+            return Ok(());
+        }
         let mut readers = BTreeMap::new();
         for person in self.people.iter().filter(|person| self.competes(person)) {
             let Person { machine, key, guest, .. } = person;
-            let is_page = self.network.machines[*machine].is_light
-                && self.network.machines[HOST].links.contains_key(machine);
             // A guest who has reloaded may have acted before.
             let is_awaited = table.seats().iter().any(|seat| {
                 seat.player.0 == key.0 && !seat.leaving && !seat.ready && line_bet(table, *key) == 0
             });
-            if !(is_page && is_awaited && guest.as_ref().is_some_and(|own| own.is_reading(now))) {
+            let is_reading = guest.as_ref().is_some_and(|guest| guest.is_reading(now));
+            if !(is_page(*machine) && is_awaited && is_reading) {
                 continue;
             }
             let since = self.facts.readers.get(key).copied().unwrap_or(now);

@@ -192,6 +192,20 @@ fn betting_time_restarts_only_for_a_page_that_has_never_bet_and_is_there() {
 }
 
 #[test]
+fn only_fair_terms_pause_the_table_for_a_reader_while_a_program_may_bet() {
+    for (is_fair, is_ready, expected) in
+        [(false, false, false), (false, true, true), (true, false, true)]
+    {
+        let mut night = anna_reads();
+        night.director.tonight.results.tournament.as_mut().unwrap().is_fair = is_fair;
+        night.director.settings.is_fair = is_fair;
+        (night.seat("ben").is_page, night.seat("ben").is_ready) = (Some(false), is_ready);
+        let is_restarted = night.wait(15_000).contains(&Action::RestartBetting);
+        assert_eq!(is_restarted, expected, "fair: {is_fair}, ready: {is_ready}");
+    }
+}
+
+#[test]
 fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays() {
     for (input, expected) in [(Input::Tick, &[Action::Resume][..]), (Input::HostPaused, &[])] {
         let mut night = anna_reads();
