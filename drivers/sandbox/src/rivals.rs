@@ -30,7 +30,7 @@ enum Way {
     Contrary,
 }
 
-/// What the house tells the bots at each step.
+/// The host's input to the bots at each step.
 pub(crate) struct Cue<'a> {
     pub(crate) table: TableId,
     pub(crate) tournament: &'a Tournament,

@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::visit::{ROLL_PAUSE_MS, Visit};
 use crate::{SECOND, repair, seeds};
 
-/// What is left of three minutes after the page's start and its podium.
+/// Three minutes, less the time for the page's start and its podium.
 const MAX_PLAY: Duration = Duration::from_secs(165);
 
 fn night(visit: &Visit) -> &NightView {
