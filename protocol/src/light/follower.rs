@@ -26,9 +26,9 @@ use crate::wire::{Hash, List, decode, encode};
 pub const HEADERS: usize = 1024;
 
 /// The first byte of saved state that includes epoch ends. A bare header chain has fewer headers.
-const KEPT_WITH_ENDS: u8 = 127;
+const SAVED_WITH_ENDS: u8 = 127;
 /// Maximum size of the saved state, in bytes: a thousand epoch ends of a small network.
-const MOST_KEPT_BYTES: usize = 16 << 20;
+const MAX_SAVED_BYTES: usize = 16 << 20;
 
 /// A light node's verified view of a network, built from headers only.
 #[derive(Clone, Debug)]
@@ -102,12 +102,12 @@ impl HeaderChain {
     /// Whether each header extends the previous one and the finalization refers to the last. Does
     /// not verify signatures.
     fn is_linked(&self) -> bool {
-        let stands = |pair: &[Header]| {
+        let is_parent_and_child = |pair: &[Header]| {
             let [parent, header] = pair else { return false };
             header.height == parent.height.next()
                 && (header.parent.view, header.parent.hash) == (parent.view, parent.hash())
         };
-        self.headers.windows(2).all(stands)
+        self.headers.windows(2).all(is_parent_and_child)
             && self.headers.last().is_some_and(|last| {
                 (self.finalization.view, self.finalization.block) == (last.view, last.hash())
             })
@@ -201,21 +201,20 @@ impl Follower {
     /// Serializes the state for [`resume`](Self::resume); `None` if there is no header yet.
     pub(crate) fn kept(&self) -> Option<Vec<u8>> {
         let header_chain = self.newest()?;
-        Some(match self.ends.is_empty() {
-            true => encode(&header_chain),
-            false => [&[KEPT_WITH_ENDS], &encode(&(&self.ends, &header_chain))[..]].concat(),
-        })
+        if self.ends.is_empty() {
+            return Some(encode(&header_chain));
+        }
+        Some([&[SAVED_WITH_ENDS], &encode(&(&self.ends, &header_chain))[..]].concat())
     }
 
     /// Restores saved state, as far as it verifies.
     pub(crate) fn resume(&mut self, bytes: &[u8]) {
-        let most = MOST_KEPT_BYTES;
-        let (ends, header_chain) = match bytes.strip_prefix(&[KEPT_WITH_ENDS]) {
-            Some(rest) => match decode::<(Vec<Decided>, HeaderChain)>(rest, most) {
+        let (ends, header_chain) = match bytes.strip_prefix(&[SAVED_WITH_ENDS]) {
+            Some(rest) => match decode::<(Vec<Decided>, HeaderChain)>(rest, MAX_SAVED_BYTES) {
                 Ok(kept) => kept,
                 Err(_) => return,
             },
-            None => match decode(bytes, most) {
+            None => match decode(bytes, MAX_SAVED_BYTES) {
                 Ok(header_chain) => (Vec::new(), header_chain),
                 Err(_) => return,
             },
@@ -264,7 +263,9 @@ impl Follower {
         if !is_last || known.is_some_and(|known| known.hash() != closing.last.hash) {
             return Err(self.contradiction(&Header { height: closing.height, ..end.block.header }));
         }
-        if let Some(milestone) = self.milestone.filter(|it| it.contradicts(&closing)) {
+        if let Some(milestone) = self.milestone
+            && milestone.contradicts(&closing)
+        {
             return Err(FollowError::Halt(Halt::contradicted(&milestone)));
         }
         let context = Context { network: self.context.network, epoch: closing.epoch };
@@ -301,12 +302,12 @@ impl Follower {
     fn accept_headers(&mut self, header_chain: &HeaderChain) -> Result<(), FollowError> {
         let unproven = FollowError::Unproven(Fault::BadCertificate);
         let last = *header_chain.headers.last().ok_or(unproven.clone())?;
-        let is_of_us = |header: &Header| {
+        let is_of_this_epoch = |header: &Header| {
             (header.network, header.epoch) == (self.context.network, self.context.epoch)
                 && header.commitments.validators == self.validators_hash
                 && !is_closing_header(header, self.ends.last())
         };
-        if !header_chain.headers.iter().all(is_of_us) || !header_chain.is_linked() {
+        if !header_chain.headers.iter().all(is_of_this_epoch) || !header_chain.is_linked() {
             return Err(unproven);
         }
         if self.tip().is_none_or(|tip| tip.hash() != last.hash()) {
@@ -331,13 +332,19 @@ impl Follower {
     ) -> Result<bool, Fault> {
         let HeaderChain { headers, finalization } = &page.header_chain;
         let is_whole = page.header_chain.is_linked() && page.is_complete(from);
-        let last = headers.last().filter(|_| is_whole).ok_or(Fault::BadBlock)?;
+        if !is_whole {
+            return Err(Fault::BadBlock);
+        }
+        let last = headers.last().ok_or(Fault::BadBlock)?;
         if let Some(known) = self.header(last.height) {
             return Ok(known == last);
         }
         // Former validators have nothing to lose by signing other blocks.
         let is_usable = last.epoch == self.epoch() || last.epoch < self.epoch() && is_validator;
-        let Some(tip) = self.tip().filter(|_| is_usable) else { return Ok(false) };
+        if !is_usable {
+            return Ok(false);
+        }
+        let Some(tip) = self.tip() else { return Ok(false) };
         let epoch = last.epoch.0 as usize;
         let start = epoch.checked_sub(1).and_then(|before| self.ends.get(before));
         let members = match start.and_then(Decided::as_end) {
@@ -347,8 +354,11 @@ impl Follower {
         let context = Context { epoch: last.epoch, ..self.context };
         let signers = ValidatorSet::new(members, &context);
         let signers = signers.with_hooks(self.validators.hooks().clone());
-        finalization.verify(&signers, &context, |_: &_| false).or(Err(Fault::BadCertificate))?;
+        finalization
+            .verify(&signers, &context, |_: &_| false)
+            .map_err(|_| Fault::BadCertificate)?;
         let end = self.ends.get(epoch).and_then(Decided::as_end);
+        // A quorum signs closing blocks too, but they are not part of the chain.
         if is_closing_header(last, start) || end.is_some_and(|end| last.height > end.height) {
             return Ok(false);
         }
@@ -365,6 +375,7 @@ impl Follower {
             header_chain.headers.iter().filter(|header| header.height > height).copied().collect()
         };
         let Some(first) = news.first() else { return };
+        // The cache is indexed by height, so it cannot have a gap.
         if first.height != self.height().next() {
             self.headers.clear();
         }
@@ -408,7 +419,7 @@ impl Follower {
         self.tip().is_some_and(|tip| is_older(&self.validators, tip.view, header.view))
     }
 
-    /// Whether a header is of such a branch. Anybody may still have one, so it is ignored.
+    /// Whether a header is of a replaced branch. Anybody may still have one, so it is ignored.
     fn is_abandoned(&self, header: &Header) -> bool {
         self.is_superseded(header) && self.compare(header).is_err()
     }
@@ -427,12 +438,12 @@ impl Follower {
         {
             return Ok(());
         }
-        self.compare(header).map_err(|conflict| {
-            match is_certified(decided, &self.validators, &self.context) {
-                true => conflict,
-                false => FollowError::Unproven(Fault::BadCertificate),
-            }
-        })
+        let Err(conflict) = self.compare(header) else { return Ok(()) };
+        if is_certified(decided, &self.validators, &self.context) {
+            Err(conflict)
+        } else {
+            Err(FollowError::Unproven(Fault::BadCertificate))
+        }
     }
 
     /// Fails if the validators have jumped in an earlier epoch, and so have lost this one. Unless
@@ -447,7 +458,10 @@ impl Follower {
             let last = header_chain.headers.last()?;
             let end = end_of(last.epoch)?.block.header.view;
             let newest = if is_current { end } else { end.max(self.tip()?.view) };
-            let start = end_of(naming_epoch(last.epoch)).filter(|_| is_jump(newest, last.view))?;
+            let start = end_of(naming_epoch(last.epoch))?;
+            if !is_jump(newest, last.view) {
+                return None;
+            }
             let context = Context { epoch: last.epoch, ..self.context };
             let earlier = indispensable(start, &self.validators, &context)?;
             let is_signed =
@@ -477,11 +491,12 @@ impl Follower {
         least: Height,
         answer: Response,
     ) -> Result<Verified, FollowError> {
-        let Response { subject: of, trail: header_chain, found } = answer;
+        let Response { subject, trail: header_chain, found } = answer;
         let unproven = Err(FollowError::Unproven(Fault::BadBlock));
-        if of != *query {
+        if subject != *query {
             return unproven;
         }
+        // The end comes first: this response's headers may need the validators that it names.
         if let (Query::Entry(StateKey::End(epoch)), Found::Entry(entry, _)) = (query, &found)
             && let StateEntry::End(end) = &**entry
             && *epoch == self.context.epoch
@@ -501,7 +516,7 @@ impl Follower {
                 None
             }
             Some(header_chain)
-                if header_chain.headers.last().is_some_and(|it| self.is_abandoned(it)) =>
+                if header_chain.headers.last().is_some_and(|last| self.is_abandoned(last)) =>
             {
                 None
             }

@@ -33,6 +33,6 @@ impl BlockLeaves {
             && headers.len() == self.leaves.len()
             && self
                 .blocks()
-                .all(|(it, leaves)| Body::root_of(leaves) == it.commitments.transactions)
+                .all(|(header, leaves)| Body::root_of(leaves) == header.commitments.transactions)
     }
 }

@@ -136,9 +136,13 @@ impl EntryProof {
         previous: Option<(Hash, Option<Box<StateEntry>>)>,
     ) -> Option<Option<Box<StateEntry>>> {
         match self {
-            Self::SameState => previous.filter(|(of, _)| of == root).map(|(_, entry)| entry),
+            Self::SameState => {
+                let (previous_root, entry) = previous?;
+                (previous_root == *root).then_some(entry)
+            }
             Self::SameEntry(proof) => {
-                previous?.1.filter(|entry| proof.verify(root, key, entry)).map(Some)
+                let Some((_, Some(entry))) = previous else { return None };
+                proof.verify(root, key, &entry).then_some(Some(entry))
             }
             Self::Entry(entry, proof) => proof.verify(root, key, &entry).then_some(Some(entry)),
             Self::Absent(part) => part.lacks(key, root).then_some(None),

@@ -37,7 +37,7 @@ impl Recent {
         let finalization = self.finalization.clone()?;
         let newest = *self.headers.back()?;
         // Each epoch has its own signers, so a header chain must not span epochs.
-        let is_wanted = |it: &&Header| it.height > height && it.epoch == newest.epoch;
+        let is_wanted = |header: &&Header| header.height > height && header.epoch == newest.epoch;
         let headers: alloc::vec::Vec<Header> =
             self.headers.iter().filter(is_wanted).copied().collect();
         let follows = headers.first().is_some_and(|first| first.height == height.next());

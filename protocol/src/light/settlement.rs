@@ -8,7 +8,7 @@ use crate::block::Header;
 use crate::chain::StateEntry;
 use crate::receipt::Proven;
 
-/// What the state shows about the dice of a valid receipt.
+/// The result of comparing the dice of a valid receipt with the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Settlement {
     /// The roll was settled with them.
@@ -28,7 +28,9 @@ impl Settlement {
             Some(StateEntry::Table(entry)) => Some(&entry.table),
             _ => None,
         };
-        if header.height <= roll.header.height || table.is_some_and(|it| it.round() <= roll.round) {
+        if header.height <= roll.header.height
+            || table.is_some_and(|table| table.round() <= roll.round)
+        {
             return Self::Pending;
         }
         match table.and_then(|table| table.dice_of(roll.round)) {
