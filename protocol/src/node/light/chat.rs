@@ -35,8 +35,9 @@ impl Mutes {
         if !players.is_empty() {
             self.0.insert(*id, (header.height, players));
         }
-        let oldest = self.0.iter().min_by_key(|(_, (height, _))| *height).map(|(id, _)| *id);
-        if let Some(oldest) = oldest.filter(|_| self.0.len() > ROOMS) {
+        if self.0.len() > ROOMS
+            && let Some((&oldest, _)) = self.0.iter().min_by_key(|(_, (height, _))| *height)
+        {
             self.0.remove(&oldest);
         }
     }

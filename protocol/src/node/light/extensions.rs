@@ -79,13 +79,14 @@ impl LightNode {
             return;
         }
         let is_validator = self.is_validator_link(link);
-        match page.map(|page| (self.follower.check_leaves(from, page, is_validator), page)) {
-            Some((Ok(true), page)) => {
+        let Some(page) = page else { return self.outbox.on_missing_leaves(self.now, link) };
+        match self.follower.check_leaves(from, page, is_validator) {
+            Ok(true) => {
                 self.follower.validators().hooks().count("light node searched blocks");
                 self.outbox.on_leaves(page);
             }
-            Some((Ok(false), _)) | None => self.outbox.on_missing_leaves(self.now, link),
-            Some((Err(fault), _)) => self.penalise(link, fault),
+            Ok(false) => self.outbox.on_missing_leaves(self.now, link),
+            Err(fault) => self.penalise(link, fault),
         }
     }
 

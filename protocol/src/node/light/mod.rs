@@ -429,12 +429,15 @@ impl LightNode {
                 self.messenger.handle(self.now, direct::Input::Tick);
                 continue;
             }
-            if self.halted.is_some()
-                || !(self.drive_subscription()
-                    | self.poll_headers()
-                    | self.drive_queries()
-                    | self.drive_outbox())
-            {
+            if self.halted.is_some() {
+                break;
+            }
+            // `|` does not short-circuit, so each of them runs in every pass.
+            let has_worked = self.drive_subscription()
+                | self.poll_headers()
+                | self.drive_queries()
+                | self.drive_outbox();
+            if !has_worked {
                 break;
             }
         }
@@ -473,9 +476,9 @@ impl LightNode {
     /// Advances the outbox and routes its outputs. Returns whether there were any.
     fn drive_outbox(&mut self) -> bool {
         self.outbox.advance(self.now, &self.follower);
-        let mut was_due = false;
+        let mut has_output = false;
         while let Some(output) = self.outbox.poll() {
-            was_due = true;
+            has_output = true;
             match output {
                 outbox::Output::Send(link, signed) => {
                     self.unicast(link, &Packet::Transaction(signed));
@@ -500,7 +503,7 @@ impl LightNode {
                 outbox::Output::Penalise(link, fault) => self.penalise(link, fault),
             }
         }
-        was_due
+        has_output
     }
 
     fn unicast(&mut self, link: LinkId, packet: &Packet) {

@@ -44,8 +44,8 @@ pub(super) const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(16);
 /// The timeout for one request to one peer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The same for an account that a transaction waits for, if another peer can be asked. Four round
-/// trips are added.
+/// The timeout for an account that a transaction waits for, if another peer can be asked. Four
+/// round trips are added.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The timeout for a query, across all peers.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
@@ -76,8 +76,7 @@ pub(super) struct PendingQuery {
     /// The query in the last request; see [`request_for`].
     asked: Query,
     deadline: Time,
-    /// The outstanding request: its link, this node's height when it was sent, and its timeout.
-    request: Option<(LinkId, Height, Time)>,
+    request: Option<SentRequest>,
     tried: BTreeSet<LinkId>,
     last_error: QueryError,
     /// The receipt whose table was requested last.
@@ -85,6 +84,15 @@ pub(super) struct PendingQuery {
     /// Of the receipts that no table could confirm, that of the highest block, which supersedes the
     /// others. It is the answer once all peers have been tried.
     unconfirmed: Option<(Height, Proven)>,
+}
+
+/// A query's outstanding request.
+#[derive(Clone, Copy, Debug)]
+struct SentRequest {
+    link: LinkId,
+    /// The lowest height of an acceptable proof: usually this node's when the request was sent.
+    min_height: Height,
+    timeout: Time,
 }
 
 impl LightNode {
@@ -137,7 +145,7 @@ impl LightNode {
         // Pushes skip blocks that change no subscribed entry, but the outbox waits for any block.
         let is_polled = |link| self.outbox.is_busy() || !self.subscriber.has_lease(link);
         let peers = self.peers.iter_mut().filter(|(link, _)| is_polled(**link));
-        if let Some((&link, peer)) = peers.min_by_key(|(_, it)| it.poll_turn) {
+        if let Some((&link, peer)) = peers.min_by_key(|(_, peer)| peer.poll_turn) {
             peer.poll_turn = turn;
             self.request_headers(link);
         }
@@ -150,6 +158,7 @@ impl LightNode {
         if peer.request.is_some_and(|(_, since)| now < since + REQUEST_TIMEOUT) {
             return;
         }
+        // A request that is still outstanding here has timed out.
         if peer.request.replace((above, now)).is_some() {
             self.demote(link);
         }
@@ -164,26 +173,26 @@ impl LightNode {
         let mut has_sent = false;
         for id in self.queries.keys().copied().collect::<Vec<_>>() {
             let Some(query) = self.queries.get_mut(&id) else { continue };
-            if let Some((link, _, until)) = query.request {
-                if now < until && now < query.deadline {
+            if let Some(SentRequest { link, timeout, .. }) = query.request {
+                if now < timeout && now < query.deadline {
                     continue;
                 }
                 query.request = None;
                 query.tried.insert(link);
                 query.last_error = QueryError::TooSlow;
                 // The query's own timeout may have left this peer too little time.
-                if now >= until {
+                if now >= timeout {
                     self.demote(link);
                 }
             }
             let Some(query) = self.queries.get_mut(&id) else { continue };
             let untried = self.peers.iter().filter(|(link, _)| !query.tried.contains(link));
             let has_spare_peer = untried.clone().count() > 1;
-            let next = untried.min_by_key(|(_, it)| it.query_turn).map(|(link, _)| *link);
+            let next = untried.min_by_key(|(_, peer)| peer.query_turn).map(|(link, _)| *link);
             let is_over = now >= query.deadline;
             let awaits_end = pending_end.is_some_and(|end| end != id);
-            match next.filter(|_| !is_over) {
-                Some(link) => {
+            match next {
+                Some(link) if !is_over => {
                     let above = self.follower.height();
                     // Otherwise a host whose laptop has been closed delays a payment by seconds.
                     let is_urgent = has_spare_peer
@@ -193,19 +202,24 @@ impl LightNode {
                         );
                     let timeout =
                         if is_urgent { account_timeout(&self.mesh, link) } else { REQUEST_TIMEOUT };
-                    query.request = Some((link, above, now + timeout));
+                    query.request =
+                        Some(SentRequest { link, min_height: above, timeout: now + timeout });
                     let requested = request_for(query.query, &self.follower);
                     query.asked = requested;
                     self.unicast(link, &Packet::AskLight(Request { above, subject: requested }));
                     has_sent = true;
                 }
                 // The query has timed out, or all peers have been tried.
-                None if is_over || (query.last_error != QueryError::NoNeighbour && !awaits_end) => {
-                    let answer = query.unconfirmed.take().map(|it| it.1).ok_or(query.last_error);
+                _ if is_over || (query.last_error != QueryError::NoNeighbour && !awaits_end) => {
+                    let answer = match query.unconfirmed.take() {
+                        Some((_, receipt)) => Ok(receipt),
+                        None => Err(query.last_error),
+                    };
                     self.queries.remove(&id);
                     self.answer(id, answer);
                 }
-                None => {}
+                // It waits for a first peer, or for the end of the epoch.
+                _ => {}
             }
         }
         has_sent || self.pending_end() != pending_end
@@ -222,13 +236,13 @@ impl LightNode {
         let mut ids: Vec<RequestId> = Vec::new();
         if requested == Query::Headers {
             let peer = self.peers.get_mut(&link);
-            min_height = peer.and_then(|it| it.request.take()).map(|(height, _)| height);
+            min_height = peer.and_then(|peer| peer.request.take()).map(|(height, _)| height);
         }
         for (id, query) in &self.queries {
-            if let Some((target, height, _)) = query.request
-                && (target, query.asked) == (link, requested)
+            if let Some(request) = query.request
+                && (request.link, query.asked) == (link, requested)
             {
-                min_height = min_height.max(Some(height));
+                min_height = min_height.max(Some(request.min_height));
                 ids.push(*id);
             }
         }
@@ -249,10 +263,14 @@ impl LightNode {
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
-        let current = answer.trail.as_ref().filter(|_| self.is_validator_link(link));
-        let verified = current
-            .map_or(Ok(()), |headers| self.follower.check_earlier(headers, true))
-            .and_then(|()| self.follower.accept(&requested, min_height, answer));
+        // A validator's headers are current even if they are older than this node's tip.
+        let checked = match &answer.trail {
+            Some(headers) if self.is_validator_link(link) => {
+                self.follower.check_earlier(headers, true)
+            }
+            Some(_) | None => Ok(()),
+        };
+        let verified = checked.and_then(|()| self.follower.accept(&requested, min_height, answer));
         if self.follower.epoch() != epoch {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);
@@ -267,7 +285,9 @@ impl LightNode {
             Ok(Verified::Proven(proven)) => {
                 self.peers.entry(link).and_modify(|peer| peer.awaited_until = None);
                 self.mutes.note(&requested, &proven);
-                ids.into_iter().for_each(|id| self.complete(id, link, &proven));
+                for id in ids {
+                    self.complete(id, link, &proven);
+                }
             }
             Ok(Verified::Nothing(unavailable)) => {
                 self.retry_elsewhere(&ids, QueryError::Lack(unavailable))
@@ -288,15 +308,18 @@ impl LightNode {
             && self.awaits_other(link, |peer| validators.index(&peer).is_some())
     }
 
-    /// The same for headers that come with the end of this epoch, whose validators no longer count.
+    /// Like [`distrusts`](Self::distrusts), for headers that come with the end of this epoch. The
+    /// next epoch's validators count instead.
     fn distrusts_after_end(&self, link: LinkId, found: &Found) -> bool {
         let Found::Entry(entry, _) = found else { return false };
         let StateEntry::End(end) = &**entry else { return false };
-        end.as_end().filter(|it| it.epoch > self.follower.epoch()).is_some_and(|closing| {
-            let next = closing.validators;
-            usize::from(threshold(next.len())) == next.len()
-                && self.awaits_other(link, |peer| next.contains(&peer))
-        })
+        let Some(closing) = end.as_end() else { return false };
+        if closing.epoch <= self.follower.epoch() {
+            return false;
+        }
+        let next = closing.validators;
+        let tolerates_no_fault = usize::from(threshold(next.len())) == next.len();
+        tolerates_no_fault && self.awaits_other(link, |peer| next.contains(&peer))
     }
 
     /// Whether this link is no validator's, and a validator's first proof is awaited.
@@ -311,7 +334,8 @@ impl LightNode {
     /// Whether there is a sign that validators which tolerate no fault have left this node's
     /// branch, or this peer's.
     pub(super) fn may_be_on_other_branch(&self, link: LinkId) -> bool {
-        let has_jumped = self.follower.tip().is_some_and(|it| is_jump(View(it.height.0), it.view));
+        let has_jumped =
+            self.follower.tip().is_some_and(|tip| is_jump(View(tip.height.0), tip.view));
         self.follower.validators().faults() == 0 && (has_jumped || self.is_validator_link(link))
     }
 
@@ -325,7 +349,8 @@ impl LightNode {
             // This proves only that the epoch had not ended at this peer's height.
             return self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Behind));
         }
-        let is_unsure = matches!(proven, Proven::Receipt(it, _) if self.may_be_redrawn(it));
+        let is_unsure =
+            matches!(proven, Proven::Receipt(receipt, _) if self.may_be_redrawn(receipt));
         let Some(query) = self.queries.get_mut(&id) else { return };
         let answer = match proven {
             Proven::Receipt(_, roll) if is_unsure => {
@@ -333,7 +358,8 @@ impl LightNode {
                 query.asked = requested;
                 query.receipt = Some(proven.clone());
                 // Any state after the settlement will do.
-                query.request = Some((link, Height(0), self.now + REQUEST_TIMEOUT));
+                let timeout = self.now + REQUEST_TIMEOUT;
+                query.request = Some(SentRequest { link, min_height: Height(0), timeout });
                 let above = self.follower.height();
                 return self
                     .unicast(link, &Packet::AskLight(Request { above, subject: requested }));
@@ -431,7 +457,7 @@ impl LightNode {
         for id in ids {
             let Some(query) = self.queries.get_mut(id) else { continue };
             query.last_error = last_error;
-            if let Some((link, ..)) = query.request.take() {
+            if let Some(SentRequest { link, .. }) = query.request.take() {
                 query.tried.insert(link);
                 self.demote(link);
             }
@@ -481,15 +507,16 @@ impl LightNode {
     /// The memory that peers can make this node use, excluding headers, in bytes.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn held(&self) -> usize {
-        let size = |it: &PendingQuery| size_of::<PendingQuery>() + it.tried.len() * 8;
+        let size = |query: &PendingQuery| size_of::<PendingQuery>() + query.tried.len() * 8;
         self.mesh.held() + self.queries.values().map(size).sum::<usize>()
     }
 
     /// Returns when the next poll is due or the next request or query times out.
     pub(super) fn query_deadline(&self) -> Option<Time> {
         let poll = (!self.peers.is_empty()).then_some(self.poll_at);
-        let requests = self.queries.values().filter_map(|it| it.request.map(|(_, _, until)| until));
-        self.queries.values().map(|it| it.deadline).chain(requests).chain(poll).min()
+        let requests =
+            self.queries.values().filter_map(|query| query.request.map(|request| request.timeout));
+        self.queries.values().map(|query| query.deadline).chain(requests).chain(poll).min()
     }
 
     /// Adds a peer behind all others.
@@ -505,7 +532,7 @@ impl LightNode {
         self.peers.remove(&link);
         for query in self.queries.values_mut() {
             query.tried.remove(&link);
-            query.request.take_if(|(target, ..)| *target == link);
+            query.request.take_if(|request| request.link == link);
         }
     }
 }

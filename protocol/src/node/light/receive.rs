@@ -19,7 +19,10 @@ impl LightNode {
         match output.into() {
             FromMesh::ForDriver(action) => {
                 let suspicion = suspicion(&action);
-                [Some(action), suspicion].into_iter().flatten().for_each(|it| self.act(it));
+                self.act(action);
+                if let Some(suspicion) = suspicion {
+                    self.act(suspicion);
+                }
             }
             FromMesh::Peer(FromPeer::Up { link, peer }) => {
                 self.add_peer(link);
@@ -97,8 +100,8 @@ impl LightNode {
                 // Validators may return to a branch that a later one had replaced.
                 let is_current =
                     self.is_validator_link(link) && self.follower.validators().faults() == 0;
-                match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it, is_current))
-                {
+                let Some(decided) = blocks.first() else { return };
+                match self.follower.check_branch(decided, is_current) {
                     Ok(()) => {}
                     Err(FollowError::Unproven(fault)) => self.penalise(link, fault),
                     Err(FollowError::Halt(halt)) => self.halt(halt),
@@ -143,11 +146,13 @@ impl LightNode {
                 self.poll_at = self.now;
             }
             // It may be from a later epoch.
-            Err(_) => {
-                if let Some(epoch) = self.keyring.wants_end_of() {
-                    self.unicast(link, &Packet::AskEnds(epoch));
-                }
-            }
+            Err(_) => self.request_ends(link),
+        }
+    }
+
+    fn request_ends(&mut self, link: LinkId) {
+        if let Some(epoch) = self.keyring.wants_end_of() {
+            self.unicast(link, &Packet::AskEnds(epoch));
         }
     }
 
@@ -158,7 +163,7 @@ impl LightNode {
         match learn_ends(&mut self.keyring, self.now, ends, self.follower.validators().hooks()) {
             Ok(Some((_, heard))) => self.on_rotation(link, Ok(heard)),
             // There may be another page.
-            Ok(None) => self.on_rotation(link, Err(Fault::BadSignature)),
+            Ok(None) => self.request_ends(link),
             Err(fault) => self.penalise(link, fault),
         }
     }

@@ -75,7 +75,7 @@ struct Feed {
     /// The state root and the entries of the previous push.
     previous: Option<(Hash, Vec<Option<Box<StateEntry>>>)>,
     /// This node's height when the lease began. A peer that stays below it loses the lease.
-    least: Height,
+    min_height: Height,
     has_lease: bool,
     /// When to probe or subscribe again.
     renew_at: Option<Time>,
@@ -128,8 +128,10 @@ impl Subscriber {
             self.rounds.pop_first();
         }
         if self.updates.len() >= ROUNDS {
-            let oldest = self.updates.iter().position(|it| matches!(it.1, Proven::Receipt(..)));
-            oldest.map(|index| self.updates.remove(index));
+            let is_receipt = |(_, proven): &(Query, Proven)| matches!(proven, Proven::Receipt(..));
+            if let Some(oldest) = self.updates.iter().position(is_receipt) {
+                self.updates.remove(oldest);
+            }
         }
         self.updates.push_back((query, proven));
     }
@@ -157,18 +159,21 @@ impl LightNode {
         table: Option<TableId>,
     ) {
         self.now = now;
-        let it = &mut self.subscriber;
-        if self.halted.is_some() || (&it.keys[..], it.table) == (&keys[..], table) {
+        let subscriber = &mut self.subscriber;
+        if self.halted.is_some() || (&subscriber.keys[..], subscriber.table) == (&keys[..], table) {
             return;
         }
-        if it.table != table {
-            it.rounds.clear();
-            it.saw_no_roll = false;
+        if subscriber.table != table {
+            subscriber.rounds.clear();
+            subscriber.saw_no_roll = false;
         }
-        it.updates.retain(|(of, _)| matches!(of, Query::Receipt { .. }) && it.table == table);
-        (it.keys, it.table, it.has_reported) = (keys.into_vec(), table, false);
-        it.height = self.follower.height();
-        it.feeds.values_mut().for_each(|feed| feed.suspend(now));
+        subscriber.updates.retain(|(query, _)| {
+            matches!(query, Query::Receipt { .. }) && subscriber.table == table
+        });
+        (subscriber.keys, subscriber.table, subscriber.has_reported) =
+            (keys.into_vec(), table, false);
+        subscriber.height = self.follower.height();
+        subscriber.feeds.values_mut().for_each(|feed| feed.suspend(now));
         self.run_until_idle();
     }
 
@@ -184,18 +189,23 @@ impl LightNode {
 
     /// Whether a peer keeps the subscribed entries up to date. If not, use [`ask`](Self::ask).
     pub fn is_subscribed(&self) -> bool {
-        let it = &self.subscriber;
-        self.halted.is_none() && it.has_reported && it.feeds.values().any(|feed| feed.has_lease)
+        let subscriber = &self.subscriber;
+        self.halted.is_none()
+            && subscriber.has_reported
+            && subscriber.feeds.values().any(|feed| feed.has_lease)
     }
 
     /// Sends the probes and subscriptions that are due. Returns whether there were any.
     pub(super) fn drive_subscription(&mut self) -> bool {
-        let (now, it) = (self.now, &mut self.subscriber);
-        let is_empty = it.is_empty();
-        let due = it.feeds.iter_mut().find(|(_, feed)| feed.renew_at.is_some_and(|at| at <= now));
+        let (now, subscriber) = (self.now, &mut self.subscriber);
+        let is_empty = subscriber.is_empty();
+        let due =
+            subscriber.feeds.iter_mut().find(|(_, feed)| feed.renew_at.is_some_and(|at| at <= now));
         let Some((&link, feed)) = due else { return false };
         feed.suspend(now + LEASE);
-        feed.renew_at.take_if(|_| is_empty);
+        if is_empty {
+            feed.renew_at = None;
+        }
         if !feed.can_push {
             if !is_empty {
                 self.unicast(link, &PUSH_PROBE);
@@ -204,15 +214,20 @@ impl LightNode {
         }
         // As in queries, the epoch's rules prove that a key of later rules is absent.
         let is_known = |key: &&StateKey| key.min_rules() <= self.follower.rules();
-        feed.keys = it.keys.iter().filter(is_known).copied().collect();
-        (feed.id, feed.least) = (feed.id + 1, self.follower.height());
+        feed.keys = subscriber.keys.iter().filter(is_known).copied().collect();
+        (feed.id, feed.min_height) = (feed.id + 1, self.follower.height());
         feed.sequence = (!is_empty).then_some(0);
+        let from = match subscriber.rounds.last() {
+            Some(last) => Some(last.next()),
+            None if subscriber.saw_no_roll => Some(Round(0)),
+            None => None,
+        };
         let subscription = Subscription {
             id: feed.id,
-            above: feed.least,
+            above: feed.min_height,
             keys: List::new(feed.keys.clone()).expect("a subset of the keys"),
-            table: it.table,
-            from: it.rounds.last().map(|round| round.next()).or(it.saw_no_roll.then_some(Round(0))),
+            table: subscriber.table,
+            from,
         };
         self.send(link, Lane::Control, true, PushMessage::Subscribe(subscription).encode());
         true
@@ -286,15 +301,15 @@ impl LightNode {
         }
         let root = header.commitments.state;
         let previous = feed.previous.take().into_iter();
-        let mut previous =
-            previous.flat_map(|(root, entries)| entries.into_iter().map(move |it| (root, it)));
+        let mut previous = previous
+            .flat_map(|(root, entries)| entries.into_iter().map(move |entry| (root, entry)));
         let proofs = entries.into_vec().into_iter().zip(&feed.keys);
         let entries = proofs.map(|(proof, key)| proof.verify(key, &root, previous.next()));
         let entries: Vec<_> = entries.collect::<Option<_>>().ok_or(invalid)?;
         (feed.sequence, feed.previous) = (Some(sequence + 1), Some((root, entries.clone())));
         let entries: Entries = feed.keys.iter().copied().zip(entries).collect();
-        if header.height >= feed.least {
-            (feed.least, feed.has_lease) = (self.follower.height(), true);
+        if header.height >= feed.min_height {
+            (feed.min_height, feed.has_lease) = (self.follower.height(), true);
             feed.renew_at = Some(self.now + LEASE);
         }
         for receipt in receipts.into_vec() {
@@ -312,11 +327,11 @@ impl LightNode {
         header: &Header,
         entries: &Entries,
     ) -> Result<(), FollowError> {
-        let (table, round, it) = (receipt.claim.table, receipt.claim.round, &self.subscriber);
-        if it.table != Some(table) {
+        let (table, round) = (receipt.claim.table, receipt.claim.round);
+        if self.subscriber.table != Some(table) {
             return Err(FollowError::Unproven(Fault::Unsolicited));
         }
-        if !it.is_new(round) {
+        if !self.subscriber.is_new(round) {
             return Ok(());
         }
         let query = Query::Receipt { table, round, player: None };
@@ -327,8 +342,10 @@ impl LightNode {
         };
         let settlement = match &proven {
             Proven::Receipt(receipt, roll) if self.may_be_redrawn(receipt) => {
-                let entry = entries.get(&StateKey::Table(table));
-                entry.map_or(Settlement::Unknown, |it| Settlement::of(roll, header, it.as_deref()))
+                match entries.get(&StateKey::Table(table)) {
+                    Some(entry) => Settlement::of(roll, header, entry.as_deref()),
+                    None => Settlement::Unknown,
+                }
             }
             Proven::Headers(_) | Proven::Entry(..) | Proven::Receipt(..) => Settlement::Confirmed,
         };
@@ -345,16 +362,18 @@ impl LightNode {
     }
 
     fn report_entries(&mut self, header: &Header, mut entries: Entries) {
-        let it = &mut self.subscriber;
-        if header.height < it.height || (header.height == it.height && it.has_reported) {
+        let subscriber = &mut self.subscriber;
+        if header.height < subscriber.height
+            || (header.height == subscriber.height && subscriber.has_reported)
+        {
             return;
         }
-        (it.height, it.has_reported) = (header.height, true);
-        it.updates.retain(|(query, _)| matches!(query, Query::Receipt { .. }));
-        for key in it.keys.iter().copied().collect::<BTreeSet<_>>() {
+        (subscriber.height, subscriber.has_reported) = (header.height, true);
+        subscriber.updates.retain(|(query, _)| matches!(query, Query::Receipt { .. }));
+        for key in subscriber.keys.iter().copied().collect::<BTreeSet<_>>() {
             let proven = Proven::Entry(Box::new(*header), entries.remove(&key).flatten());
             self.mutes.note(&Query::Entry(key), &proven);
-            it.updates.push_back((Query::Entry(key), proven));
+            subscriber.updates.push_back((Query::Entry(key), proven));
         }
     }
 }

@@ -67,9 +67,14 @@ impl DryRuns {
 
 impl Outbox {
     /// Records a peer's response. A late one is ignored.
-    pub(crate) fn on_dry_run(&mut self, link: LinkId, of: SubmissionId, refusal: Option<Reason>) {
+    pub(crate) fn on_dry_run(
+        &mut self,
+        link: LinkId,
+        submission: SubmissionId,
+        refusal: Option<Reason>,
+    ) {
         if let Some(run) = &mut self.dry_runs.current
-            && run.submission == of
+            && run.submission == submission
             && let Some(status) = run.statuses.get_mut(&link)
         {
             *status = Some(refusal.map_or(Ok(()), Err));

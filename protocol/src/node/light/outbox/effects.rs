@@ -119,10 +119,10 @@ impl Effects {
 
     /// Returns the queries to send, given the height of the newest header.
     pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = Query> {
-        let openings = self.openings.iter().filter_map(|it| match it.search {
+        let openings = self.openings.iter().filter_map(|opening| match opening.search {
             Search::Starting => Some(StateKey::Meta),
             Search::Checking { table, .. } => Some(StateKey::Table(table)),
-            Search::Found { .. } => Some(StateKey::Account(it.owner)),
+            Search::Found { .. } => Some(StateKey::Account(opening.owner)),
             Search::Confirming { .. } | Search::Failed => None,
         });
         let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
@@ -138,13 +138,15 @@ impl Effects {
         round: Round,
         dice: Option<Dice>,
     ) -> Option<Notice> {
-        let was_tracked = self.past_rolls.remove(&(table, round));
-        dice.filter(|_| was_tracked).map(|dice| Notice::Settled { table, round, dice })
+        if !self.past_rolls.remove(&(table, round)) {
+            return None;
+        }
+        Some(Notice::Settled { table, round, dice: dice? })
     }
 
     /// Starts the searches at the newest table at `height`, which precedes `next`.
     pub(super) fn on_next_table(&mut self, height: Height, next: TableId) {
-        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+        for opening in self.openings.iter_mut().filter(|opening| opening.checked_at <= height) {
             if let Search::Starting = opening.search {
                 opening.search = Search::below(next, MAX_TABLES_SEARCHED);
                 opening.checked_at = height;
@@ -154,7 +156,7 @@ impl Effects {
 
     /// Handles the proof that `owner` has used the nonces up to `used` at `height`.
     pub(super) fn on_account(&mut self, owner: &PeerId, height: Height, used: Nonce) {
-        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+        for opening in self.openings.iter_mut().filter(|opening| opening.checked_at <= height) {
             if let Search::Found { table } = opening.search
                 && opening.owner == *owner
             {
@@ -194,15 +196,17 @@ impl Effects {
         height: Height,
         entry: Option<&TableEntry>,
     ) -> Vec<Notice> {
-        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+        for opening in self.openings.iter_mut().filter(|opening| opening.checked_at <= height) {
             if let Search::Checking { table: wanted, remaining } = opening.search
                 && wanted == table
             {
-                let is_match =
-                    entry.is_some_and(|it| (it.owner, &it.name) == (opening.owner, &opening.name));
-                opening.search = match is_match {
-                    true => Search::Found { table },
-                    false => Search::below(table, remaining - 1),
+                let is_match = entry.is_some_and(|entry| {
+                    (entry.owner, &entry.name) == (opening.owner, &opening.name)
+                });
+                opening.search = if is_match {
+                    Search::Found { table }
+                } else {
+                    Search::below(table, remaining - 1)
                 };
                 opening.checked_at = height;
             }
@@ -231,9 +235,9 @@ impl Opening {
     /// closed a table or opened one of the same name.
     fn is_unambiguous(&self, used: Nonce, finished: &VecDeque<Finished>) -> bool {
         (self.nonce.0..used.0).map(|before| Nonce(before + 1)).all(|nonce| {
-            finished.iter().any(|it| {
-                (it.sender, it.nonce) == (self.owner, nonce)
-                    && it.opened.as_ref() != Some(&self.name)
+            finished.iter().any(|later| {
+                (later.sender, later.nonce) == (self.owner, nonce)
+                    && later.opened.as_ref() != Some(&self.name)
             })
         })
     }

@@ -225,7 +225,9 @@ impl Outbox {
         transaction: VerifiedTransaction,
     ) -> Result<SubmissionId, CommandError> {
         let submission = self.next_id()?;
-        if let Some(sent) = self.sent.get_mut(&transaction.id()).filter(|it| !it.is_dormant()) {
+        if let Some(sent) = self.sent.get_mut(&transaction.id())
+            && !sent.is_dormant()
+        {
             sent.report = sent.submission().map_or(Report::Accepted, Report::Due);
             self.outputs.push_back(Output::Submitted(submission, Ok(transaction.id())));
             return Ok(submission);
@@ -392,7 +394,8 @@ impl Outbox {
             let (submission, deadline) = (*submission, *deadline);
             let of_own = |sent: &&Sent| sent.transaction.transaction().sender.peer == own;
             let is_clear = self.sent.values().filter(of_own).all(Sent::admits_successor);
-            let known = self.accounts.get(&own).filter(|_| is_clear && !self.peers.is_empty());
+            let may_sign = is_clear && !self.peers.is_empty();
+            let known = if may_sign { self.accounts.get(&own) } else { None };
             let Some(ProvenAccount { account, .. }) = known else {
                 if self.now < deadline {
                     return;
@@ -416,8 +419,9 @@ impl Outbox {
             self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
             let (nonce, height) = (self.next_nonce(account.nonce), follower.height());
             // A refused operation that is repeated at the same height must be another transaction.
-            let refused = self.sent.values().filter(|it| it.slot() == (own, nonce));
-            let taken: Vec<_> = refused.map(|it| it.transaction.transaction().expires.0).collect();
+            let refused = self.sent.values().filter(|sent| sent.slot() == (own, nonce));
+            let taken: Vec<_> =
+                refused.map(|sent| sent.transaction.transaction().expires.0).collect();
             let mut lifetime = EXPIRES_AFTER_BLOCKS;
             while taken.contains(&height.0.saturating_add(lifetime)) && lifetime > 0 {
                 lifetime -= 1;
@@ -465,9 +469,10 @@ impl Outbox {
 
     /// Returns the next free nonce after `used` and the pending ones.
     pub(crate) fn next_nonce(&self, used: Nonce) -> Nonce {
-        let pending = self.sent.values().filter(|it| !it.is_refused()).map(Sent::slot);
+        let pending = self.sent.values().filter(|sent| !sent.is_refused()).map(Sent::slot);
         let own = pending.filter(|(sender, _)| *sender == self.signer.peer());
         let last = own.map(|(_, nonce)| nonce).max().unwrap_or_default().max(used);
+        // Abandoned nonces are skipped only while the result stays well within the allowed gap.
         let is_near = self.abandoned.0 <= used.0.saturating_add(limits::NONCE_GAP / 2);
         let last = if is_near { last.max(self.abandoned) } else { last };
         Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap))
@@ -482,7 +487,9 @@ impl Outbox {
             sent.has_unique_nonce &= nonce > self.last_signed;
             self.last_signed = self.last_signed.max(nonce);
         }
-        if let Some(known) = self.accounts.get(&sender).filter(|it| it.used_nonce() < nonce) {
+        if let Some(known) = self.accounts.get(&sender)
+            && known.used_nonce() < nonce
+        {
             sent.note_unused(known.height);
         }
         let id = sent.transaction.id();
@@ -499,8 +506,9 @@ impl Outbox {
     /// release would ban this node for them.
     fn send_to_peers(&mut self, follower: &Follower, rules: u32) {
         // Once its nonce is used, sending a refused transaction only asks for a proof.
-        let is_wanted =
-            |it: &&mut Sent| it.is_supported(rules) && (!it.is_refused() || it.used.is_some());
+        let is_wanted = |sent: &&mut Sent| {
+            sent.is_supported(rules) && (!sent.is_refused() || sent.used.is_some())
+        };
         let mut order: Vec<&mut Sent> = self.sent.values_mut().filter(is_wanted).collect();
         order.sort_by_key(|sent| sent.transaction.transaction().nonce);
         for sent in order {
@@ -546,8 +554,11 @@ impl Outbox {
                     || Some(known.height) < round_passed
             };
             needed.extend(sent.table_to_check(height).map(StateKey::Table).map(Query::Entry));
-            let known = self.accounts.get(&sender);
-            if known.map_or(self.now >= sent.since + POLL_INTERVAL, is_old) {
+            let is_due = match self.accounts.get(&sender) {
+                Some(known) => is_old(known),
+                None => self.now >= sent.since + POLL_INTERVAL,
+            };
+            if is_due {
                 needed.insert(Query::Entry(StateKey::Account(sender)));
             }
         }

@@ -52,7 +52,8 @@ impl Outbox {
         if validators.hooks().has_later(LaterFlaw::AcceptanceBelieved) {
             return;
         }
-        let is_pending = |it: &&mut Sent| !it.is_overruled && !it.is_refused() && it.used.is_none();
+        let is_pending =
+            |sent: &&mut Sent| !sent.is_overruled && !sent.is_refused() && sent.used.is_none();
         for sent in self.sent.values_mut().filter(is_pending) {
             // During a stall, the acceptance may be true and the refusals stale.
             if self.now < sent.since + INCLUSION_TIMEOUT
@@ -124,6 +125,7 @@ impl Outbox {
             }
             return self.fail(id, error);
         }
+        // No copy can survive, or nobody waits for the result, so no confirmation is needed.
         if !sent.is_exposed || sent.report == Report::Never {
             return self.fail(id, error);
         }
@@ -157,15 +159,16 @@ impl Outbox {
     /// Sends a no-op for a refused transaction, and reports the refusal, if either is due.
     fn confirm_refusal(&mut self, id: &TransactionId, height: Height) {
         let Some(slot) = self.sent.get(id).map(Sent::slot) else { return };
-        let has_rival = self.sent.values().any(|it| it.slot() == slot && !it.is_refused());
+        let has_rival = self.sent.values().any(|other| other.slot() == slot && !other.is_refused());
         let Some(sent) = self.sent.get_mut(id) else { return };
         let Some(refusal) = &mut sent.refusal else { return };
         let error = (self.now >= refusal.report_at).then(|| refusal.error.clone());
         if self.now >= refusal.no_op_at && !has_rival && sent.used.is_none() {
             refusal.no_op_at = self.now + refusal.no_op_interval;
             refusal.no_op_interval = (refusal.no_op_interval * 2).min(MAX_RESEND_INTERVAL);
-            let no_op = self.signer.no_op_for(&sent.transaction);
-            if let Some(no_op) = no_op.filter(|it| !self.sent.contains_key(&it.id())) {
+            if let Some(no_op) = self.signer.no_op_for(&sent.transaction)
+                && !self.sent.contains_key(&no_op.id())
+            {
                 self.track(Sent::new(no_op, Report::Never, self.now, height));
             }
         }
@@ -176,15 +179,20 @@ impl Outbox {
 
     /// Reports a refusal that may be false, unless one has been reported.
     pub(super) fn report_unconfirmed(&mut self, id: &TransactionId, error: SubmitError) {
-        let is_awaited = |it: &&mut Sent| matches!(it.report, Report::Due(_) | Report::Accepted);
-        let Some(sent) = self.sent.get_mut(id).filter(is_awaited) else { return };
+        let Some(sent) = self.sent.get_mut(id) else { return };
+        if !matches!(sent.report, Report::Due(_) | Report::Accepted) {
+            return;
+        }
         let submission = sent.submission();
         sent.report = Report::Unconfirmed;
         let event = LightEvent::Refused { submission, id: *id, error, is_confirmed: false };
         self.outputs.push_back(Output::Report(event));
-        let dormant: Vec<_> = self.sent.values().filter(|it| it.is_dormant()).collect();
-        let oldest = dormant.iter().min_by_key(|it| it.since).map(|it| it.transaction.id());
-        if let Some(oldest) = oldest.filter(|_| dormant.len() > MAX_PENDING) {
+        // Dormant transactions do not count as in flight, so they need a limit of their own.
+        let dormant: Vec<_> = self.sent.values().filter(|sent| sent.is_dormant()).collect();
+        if dormant.len() > MAX_PENDING
+            && let Some(oldest) = dormant.iter().min_by_key(|sent| sent.since)
+        {
+            let oldest = oldest.transaction.id();
             self.sent.remove(&oldest);
         }
     }
@@ -192,8 +200,9 @@ impl Outbox {
     /// Gives up on a transaction that silent peers have left out of their blocks.
     fn abandon(&mut self, id: &TransactionId) {
         self.report_unconfirmed(id, SubmitError::Silence);
-        let slot = self.sent.remove(id).map(|sent| sent.slot());
-        if let Some((_, nonce)) = slot.filter(|(sender, _)| *sender == self.signer.peer()) {
+        let Some(sent) = self.sent.remove(id) else { return };
+        let (sender, nonce) = sent.slot();
+        if sender == self.signer.peer() {
             self.abandoned = self.abandoned.max(nonce);
         }
     }
@@ -202,7 +211,8 @@ impl Outbox {
     pub(super) fn check_rounds(&mut self, id: TableId, height: Height, entry: Option<&TableEntry>) {
         for sent in self.sent.values_mut() {
             if let Some((table, Some(round))) = sent.transaction.transaction().operation.place()
-                && let Some(refusal) = sent.refusal.as_mut().filter(|_| table == id)
+                && table == id
+                && let Some(refusal) = &mut sent.refusal
             {
                 // A table that has closed is not queried again.
                 refusal.checked = if entry.is_some() { height } else { Height(u64::MAX) };

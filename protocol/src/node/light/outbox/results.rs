@@ -45,13 +45,15 @@ impl Outbox {
 
     /// Verifies the proofs of inclusion whose headers have arrived.
     pub(super) fn check_proofs(&mut self, follower: &Follower) {
-        let (mut proved, mut behind, outputs) = (Vec::new(), None, &mut self.outputs);
+        let (mut proved, mut peer_ahead, outputs) = (Vec::new(), None, &mut self.outputs);
         for (id, sent) in &mut self.sent {
             sent.proofs.retain(|link, (height, proof)| {
                 let Some(header) = follower.header(*height) else {
                     // Older blocks are left to the search.
                     let is_ahead = *height > follower.height();
-                    behind = behind.or(is_ahead.then_some(*link));
+                    if is_ahead {
+                        peer_ahead.get_or_insert(*link);
+                    }
                     return is_ahead;
                 };
                 let item = Item::Transaction(sent.transaction.signed());
@@ -63,11 +65,15 @@ impl Outbox {
                 false
             });
         }
-        if let Some(link) = behind.filter(|_| self.now >= self.headers_at) {
+        if let Some(link) = peer_ahead
+            && self.now >= self.headers_at
+        {
             self.headers_at = self.now + POLL_INTERVAL;
             outputs.push_back(Output::RequestHeaders(link));
         }
-        proved.into_iter().for_each(|(id, height)| self.finish(&id, height));
+        for (id, height) in proved {
+            self.finish(&id, height);
+        }
     }
 
     /// Resolves transactions from their senders' proven nonces. `tip` is the newest known height.
@@ -151,8 +157,9 @@ impl Outbox {
     /// Reports the transactions that opened a table, once the search for it is over.
     pub(super) fn report_openings(&mut self) {
         let notices = self.effects.take_openings(|owner, used| {
-            let mut pending = self.sent.values().map(|it| it.transaction.transaction());
-            pending.any(|it| it.sender.peer == *owner && it.nonce <= used)
+            let mut pending = self.sent.values().map(|sent| sent.transaction.transaction());
+            pending
+                .any(|transaction| transaction.sender.peer == *owner && transaction.nonce <= used)
         });
         self.outputs.extend(notices.into_iter().map(Output::Notify));
     }
@@ -160,7 +167,8 @@ impl Outbox {
     pub(super) fn accept(&mut self, id: &TransactionId) {
         let Some(sent) = self.sent.get_mut(id) else { return };
         // A no-op has skipped the gap like any other transaction.
-        if sent.slot().0 == self.signer.peer() {
+        let (sender, _) = sent.slot();
+        if sender == self.signer.peer() {
             self.nonce_gap = 0;
         }
         if let Some(submission) = sent.submission() {
@@ -192,7 +200,7 @@ impl Outbox {
         let rejection =
             if transaction.does_nothing() { Rejection::Withdrawn } else { nonce_used(nonce) };
         for rival in self.ids() {
-            if self.sent.get(&rival).is_some_and(|it| it.slot() == (sender, nonce)) {
+            if self.sent.get(&rival).is_some_and(|other| other.slot() == (sender, nonce)) {
                 self.rule_out(&rival, rejection.clone());
             }
         }
@@ -202,7 +210,11 @@ impl Outbox {
     /// otherwise with `rejection`.
     fn rule_out(&mut self, id: &TransactionId, rejection: Rejection) {
         let refusal = self.sent.get_mut(id).and_then(|sent| sent.refusal.take());
-        self.fail(id, refusal.map_or(SubmitError::Refused(rejection.into()), |it| it.error));
+        let error = match refusal {
+            Some(refusal) => refusal.error,
+            None => SubmitError::Refused(rejection.into()),
+        };
+        self.fail(id, error);
     }
 
     /// Fails a transaction that can no longer become final.

@@ -52,8 +52,12 @@ impl Outbox {
         let serves_leaves = peer.serves_leaves() == Some(true);
         self.has_statuses |= serves_leaves;
         if is_first && self.search.link.is_none() {
-            let sooner = self.search.timeout.min(Some(now + STATUS_TIMEOUT));
-            self.search.timeout = sooner.filter(|_| !serves_leaves);
+            self.search.timeout = if serves_leaves {
+                // No peer has been asked yet, so this one is asked at once.
+                None
+            } else {
+                self.search.timeout.min(Some(now + STATUS_TIMEOUT))
+            };
         }
     }
 
@@ -82,15 +86,18 @@ impl Outbox {
                 }
             }
         }
-        found.into_iter().for_each(|(id, height)| self.finish(&id, height));
+        for (id, height) in found {
+            self.finish(&id, height);
+        }
     }
 
     /// Sends the next request if it is due, or ends a search that no peer can serve.
     pub(super) fn drive_search(&mut self) {
         // The usual proof may be just behind that of the account.
         let wanted = self.sent.values().filter(|sent| {
-            sent.used
-                .is_some_and(|it| self.now >= it.at + POLL_INTERVAL && sent.searched < it.height)
+            sent.used.is_some_and(|used| {
+                self.now >= used.at + POLL_INTERVAL && sent.searched < used.height
+            })
         });
         // A recent transaction must not wait for the search for an old one.
         let from = wanted.map(|sent| sent.searched.next()).max();
@@ -105,7 +112,7 @@ impl Outbox {
         if self.search.failures >= self.max_failures(from) {
             self.search = Search::default();
             for id in self.ids() {
-                if self.sent.get(&id).is_some_and(|it| it.searched.next() == from) {
+                if self.sent.get(&id).is_some_and(|sent| sent.searched.next() == from) {
                     self.resolve_without_proof(&id);
                 }
             }
@@ -129,8 +136,9 @@ impl Outbox {
     fn max_failures(&self, from: Height) -> usize {
         let servers =
             self.peers.values().filter(|peer| peer.serves_leaves() != Some(false)).count();
-        let is_unanswered =
-            |it: &Sent| it.searched.next() == from && it.statuses.values().all(Option::is_none);
+        let is_unanswered = |sent: &Sent| {
+            sent.searched.next() == from && sent.statuses.values().all(Option::is_none)
+        };
         let awaits_proof = self.has_statuses && self.sent.values().any(is_unanswered);
         (ATTEMPTS_PER_PEER * servers).max(if awaits_proof { ATTEMPTS_WHILE_SILENT } else { 1 })
     }

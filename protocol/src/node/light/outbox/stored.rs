@@ -12,7 +12,8 @@ impl Outbox {
     }
 
     pub(crate) fn recently_signed(&self, id: TransactionId) -> Option<(SignedTransaction, Height)> {
-        let (transaction, after) = self.signed.iter().find(|(it, _)| it.id() == id)?;
+        let (transaction, after) =
+            self.signed.iter().find(|(transaction, _)| transaction.id() == id)?;
         Some((transaction.signed().clone(), *after))
     }
 

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use super::PendingQuery;
+use super::{PendingQuery, SentRequest};
 use crate::node::light::LightNode;
 use crate::self_check::{Checked, OpenLinks, at_most, due_within, ensure};
 
@@ -21,7 +21,7 @@ impl LightNode {
     fn check_query(&self, query: &PendingQuery, open: &OpenLinks) -> Checked {
         due_within("a query's timeout", Some(query.deadline), self.now, Duration::from_secs(20))?;
         open.include("a peer's failure to answer", query.tried.iter().copied())?;
-        let Some((link, _, until)) = query.request else {
+        let Some(SentRequest { link, timeout, .. }) = query.request else {
             ensure!(
                 query.tried.len() == self.peers.len(),
                 "a query waits although a peer is untried"
@@ -29,6 +29,6 @@ impl LightNode {
             return Ok(());
         };
         open.include("a request for a proof", [link])?;
-        due_within("a request's timeout", Some(until), self.now, Duration::from_secs(5))
+        due_within("a request's timeout", Some(timeout), self.now, Duration::from_secs(5))
     }
 }
