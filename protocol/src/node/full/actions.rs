@@ -6,7 +6,7 @@ use super::diagnostics::Diagnostics;
 use crate::consensus::halt::Halt;
 use crate::event::{Action, Notice};
 
-/// What the driver has not polled yet, and whether the node has halted.
+/// The actions and diagnostics that the driver has not polled yet, and the halt, if any.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Actions {
     queue: VecDeque<Action>,

@@ -39,8 +39,15 @@ pub(super) struct Diagnostics {
     key_steps: Vec<(DiceKeyId, KeyStep)>,
     /// The latest invalid block of this epoch that is above the final one.
     invalid: Option<InvalidBlock>,
-    /// Likewise the latest view that failed, with its leader.
-    failed: Option<(View, ValidatorIndex, ViewFailure)>,
+    /// The latest failed view of this epoch that is above the final one.
+    failed: Option<FailedView>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct FailedView {
+    view: View,
+    leader: ValidatorIndex,
+    reason: ViewFailure,
 }
 
 #[derive(Clone, Debug)]
@@ -54,7 +61,7 @@ impl Diagnostics {
     pub(super) fn push(&mut self, diagnostic: Diagnostic) {
         let Some(queue) = &mut self.queue else { return };
         if let Diagnostic::ViewFailed { view, leader, reason, .. } = diagnostic {
-            self.failed = Some((view, leader, reason));
+            self.failed = Some(FailedView { view, leader, reason });
         }
         if queue.len() == MAX_QUEUED {
             queue.pop_front();
@@ -72,14 +79,14 @@ impl Diagnostics {
 
     /// Forgets an invalid block and a failure up to `view`, which the chain has passed.
     pub(super) fn settle(&mut self, view: View) {
-        self.invalid.take_if(|it| it.view <= view);
-        self.failed.take_if(|it| it.0 <= view);
+        self.invalid.take_if(|invalid| invalid.view <= view);
+        self.failed.take_if(|failed| failed.view <= view);
     }
 
     /// Reports the key generations that have reached a new step in the final `state`.
     pub(super) fn report_keys(&mut self, state: &State) {
         let before = mem::replace(&mut self.key_steps, key_steps(state));
-        for key in generations(state).filter(|it| !before.contains(&(it.key(), step_of(it)))) {
+        for key in generations(state).filter(|key| !before.contains(&(key.key(), step_of(key)))) {
             let missing = match key.stage {
                 Stage::Dealing { .. } | Stage::Exhausted => Vec::new(),
                 Stage::Attesting { .. } => without_deal(key),
@@ -115,7 +122,7 @@ impl Node {
 
     #[cfg(feature = "simulation")]
     pub(crate) fn has_diagnostics(&self) -> bool {
-        self.actions.diagnostics().queue.as_ref().is_some_and(|it| !it.is_empty())
+        self.actions.diagnostics().queue.as_ref().is_some_and(|queue| !queue.is_empty())
     }
 
     /// Returns the stall at `now`: a block or a sync of the journal is overdue by 2 s, or by four
@@ -148,8 +155,9 @@ impl Node {
             let description = self.describe_absence(&awaited);
             (StallCause::AbsentValidators, awaited, description)
         } else {
-            let reason = Some(self.waiting_for()).filter(|it| !it.is_empty());
-            (StallCause::Other, Vec::new(), reason.unwrap_or_else(|| "a block is overdue".into()))
+            let reason = self.waiting_for();
+            let description = if reason.is_empty() { "a block is overdue".into() } else { reason };
+            (StallCause::Other, Vec::new(), description)
         };
         Some(Stall { cause, waited, validators, description })
     }
@@ -209,7 +217,10 @@ impl Node {
         let faults = self.consensus.validators().faults();
         let lacks_quorum = self.consensus.awaited_validators(now).len() > faults
             && self.consensus.silent_validators().len() > faults;
-        Some((leader, self.actions.diagnostics().describe_invalid()?)).filter(|_| !lacks_quorum)
+        if lacks_quorum {
+            return None;
+        }
+        Some((leader, self.actions.diagnostics().describe_invalid()?))
     }
 
     /// Why views fail, unless so many of the `awaited` validators are absent that none can end.
@@ -225,14 +236,14 @@ impl Node {
         }
         // Views have ended since the last final block, so votes may only be slow.
         let is_overdue = self.consensus.overtime(now) > Some(MAX_ROUND_TRIP);
-        let absent = awaited.iter().filter(|it| is_overdue || !self.reaches(**it));
+        let absent = awaited.iter().filter(|validator| is_overdue || !self.reaches(**validator));
         if absent.count() > self.consensus.validators().faults() {
             return None;
         }
         if let Some((founders, description)) = self.first_rules_dispute() {
             return Some((StallCause::FirstRules, founders, description));
         }
-        let Some((_, leader, reason)) = failed else {
+        let Some(FailedView { leader, reason, .. }) = failed else {
             let description = "a quorum votes for blocks, but too late to make them final";
             return Some((StallCause::FailedViews, Vec::new(), description.into()));
         };
@@ -270,7 +281,7 @@ fn generations(state: &State) -> impl Iterator<Item = &Generation> {
 }
 
 fn key_steps(state: &State) -> Vec<(DiceKeyId, KeyStep)> {
-    generations(state).map(|it| (it.key(), step_of(it))).collect()
+    generations(state).map(|key| (key.key(), step_of(key))).collect()
 }
 
 fn step_of(key: &Generation) -> KeyStep {
@@ -288,11 +299,13 @@ fn members(key: &Generation) -> impl Iterator<Item = ValidatorIndex> {
 }
 
 fn without_deal(key: &Generation) -> Vec<ValidatorIndex> {
-    members(key).filter(|it| !key.deals.contains_key(it) && !key.excluded.contains(it)).collect()
+    members(key)
+        .filter(|member| !key.deals.contains_key(member) && !key.excluded.contains(member))
+        .collect()
 }
 
 fn without_attestation(key: &Generation) -> Vec<ValidatorIndex> {
-    members(key).filter(|it| !key.attested.contains(it)).collect()
+    members(key).filter(|member| !key.attested.contains(member)).collect()
 }
 
 #[cfg(test)]

@@ -10,6 +10,23 @@ use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::mesh_input;
 use crate::time::{BlockTime, Time};
 
+/// The components to tick.
+#[derive(Clone, Copy)]
+struct Due {
+    mesh: bool,
+    consensus: bool,
+    beacons: bool,
+    messenger: bool,
+}
+
+impl Due {
+    const ALL: Self = Self { mesh: true, consensus: true, beacons: true, messenger: true };
+
+    const fn any(self) -> bool {
+        self.mesh || self.consensus || self.beacons || self.messenger
+    }
+}
+
 impl Node {
     pub(super) fn route(&mut self, event: Event) {
         match event {
@@ -38,7 +55,7 @@ impl Node {
             Event::SnapshotWanted => self.sync.request_snapshot(),
             // `run_until_idle` handles any other expired deadlines.
             Event::Tick if self.step_deadline().is_some() => self.take_step(),
-            Event::Tick => self.tick([true; 4]),
+            Event::Tick => self.tick(Due::ALL),
             Event::Reachable { endpoint } if is_page_endpoint(&endpoint) => {
                 self.add_page_endpoint(endpoint.clone());
                 // Neighbours put it into their tickets.
@@ -71,10 +88,13 @@ impl Node {
             self.drain();
             self.update_beacons();
             // A late event reaches only one component, but other deadlines may have passed too.
-            let (mesh, consensus) = (self.mesh.deadline(), self.consensus.deadline());
-            let due = [mesh, consensus, self.dice.beacon_deadline(), self.messenger.deadline()];
-            let due = due.map(is_due);
-            if due.contains(&true) {
+            let due = Due {
+                mesh: is_due(self.mesh.deadline()),
+                consensus: is_due(self.consensus.deadline()),
+                beacons: is_due(self.dice.beacon_deadline()),
+                messenger: is_due(self.messenger.deadline()),
+            };
+            if due.any() {
                 self.tick(due);
                 continue;
             }
@@ -159,7 +179,7 @@ impl Node {
     }
 
     /// Ticks the selected components.
-    fn tick(&mut self, [mesh, consensus, beacons, messenger]: [bool; 4]) {
+    fn tick(&mut self, Due { mesh, consensus, beacons, messenger }: Due) {
         if mesh {
             self.mesh.handle(self.now, mesh::Input::Tick);
         }

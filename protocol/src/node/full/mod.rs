@@ -107,7 +107,7 @@ use sync::StateSync;
 ///         }
 ///     }
 /// }
-/// assert_eq!(node.state().account(&friend.peer).map(|it| it.balance), Some(Chips(10)));
+/// assert_eq!(node.state().account(&friend.peer).map(|account| account.balance), Some(Chips(10)));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug)]
@@ -255,7 +255,9 @@ impl Node {
     pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, CommandError> {
         let result = self.run_command(now, command);
         #[cfg(feature = "simulation")]
-        result.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
+        if let Err(error) = &result {
+            error.count(&self.hooks.coverage);
+        }
         result
     }
 
@@ -292,12 +294,10 @@ impl Node {
 
     /// Returns when the next [`Event::Tick`] is due; always later than the last `handle` call.
     pub fn deadline(&self) -> Option<Time> {
-        self.mesh
-            .deadline()
-            .into_iter()
-            .chain(self.clock.alarm())
-            .min()
-            .filter(|_| !self.actions.is_halted())
+        if self.actions.is_halted() {
+            return None;
+        }
+        self.mesh.deadline().into_iter().chain(self.clock.alarm()).min()
     }
 
     /// Returns the finalized state: accounts and tables.
@@ -361,7 +361,7 @@ impl Node {
     /// Returns the links to validators. An overloaded driver should deliver their frames first.
     pub fn validator_links(&self) -> impl Iterator<Item = LinkId> {
         let is_validator = |peer| self.consensus.validators().index(&peer).is_some();
-        self.mesh.peers().filter(move |it| is_validator(it.address.peer)).map(|it| it.link)
+        self.mesh.peers().filter(move |peer| is_validator(peer.address.peer)).map(|peer| peer.link)
     }
 
     /// Serializes the peers' penalty points and bans, for [`recall_faults`](Self::recall_faults).

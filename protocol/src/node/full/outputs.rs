@@ -28,12 +28,13 @@ impl Node {
                     self.sync.on_decided(decided);
                     self.announce_jump(decided);
                 }
+                // Recovery discards the parts of a snapshot that precede a checkpoint.
                 if let consensus::Entry::Base { .. } | consensus::Entry::BaseInEpoch { .. } = entry
                 {
                     self.sync.writer().abandon();
                 }
                 let record =
-                    self.hooks.once(&entry, consensus::Entry::hint, |it| it.clone().into());
+                    self.hooks.once(&entry, consensus::Entry::hint, |entry| entry.clone().into());
                 self.actions.push(Action::Persist { position, record });
             }
             consensus::Output::Broadcast { message, attempt } => {
@@ -119,9 +120,13 @@ impl Node {
         self.chain.set_clock(self.wall_clock());
         let verdict = self.chain.check(&block.header, &block.body);
         #[cfg(feature = "simulation")]
-        verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
+        if let Err(error) = &verdict {
+            error.count(&self.hooks.coverage);
+        }
         self.learn_coins();
-        self.chain.take_second_deals().into_iter().for_each(|it| self.on_bad_deal(it));
+        for evidence in self.chain.take_second_deals() {
+            self.on_bad_deal(evidence);
+        }
         verdict
     }
 

@@ -99,6 +99,7 @@ impl Proposer {
                     content = content || consensus.gathers() && awaits_dkg_deadline(chain);
                     content = content || dice_await_absentee(chain);
                 }
+                // Under moderate load, waiting briefly lets one block take more transactions.
                 let is_moderate = MODERATE_BYTES.contains(&tip.bytes) && !chain.is_congested();
                 let until = consensus.batch_until();
                 if content && is_moderate && !has_coin && now < until {
@@ -115,10 +116,13 @@ impl Proposer {
 
     /// Describes the tip, whose hash is `hash`.
     fn tip(&mut self, consensus: &Consensus, hash: BlockHash) -> Tip {
-        if let Some(tip) = self.tip.filter(|tip| tip.hash == hash) {
+        if let Some(tip) = self.tip
+            && tip.hash == hash
+        {
             return tip;
         }
-        let has_content = |it: &&Header| it.body != self.empty_body && it.height > Height(0);
+        let has_content =
+            |header: &&Header| header.body != self.empty_body && header.height > Height(0);
         let newest = consensus.headers_from_tip().find(has_content);
         let tip = Tip {
             hash,
@@ -144,8 +148,12 @@ impl Proposer {
         has_radio: bool,
     ) -> usize {
         let may_grow = consensus.has_headroom() && !has_radio;
-        let tip = self.tip.filter(|tip| tip.hash == *parent && may_grow);
-        tip.map_or(0, |tip| 2 * tip.bytes).clamp(BODY_TARGET_BYTES, BODY_GROWN_BYTES)
+        match self.tip {
+            Some(tip) if may_grow && tip.hash == *parent => {
+                (2 * tip.bytes).clamp(BODY_TARGET_BYTES, BODY_GROWN_BYTES)
+            }
+            Some(_) | None => BODY_TARGET_BYTES,
+        }
     }
 
     pub(super) const fn deadline(&self) -> Option<Time> {

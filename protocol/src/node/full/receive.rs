@@ -57,10 +57,10 @@ impl Node {
         match output.into() {
             FromMesh::ForDriver(action) => {
                 let suspicion = suspicion(&action);
-                [Some(action), suspicion]
-                    .into_iter()
-                    .flatten()
-                    .for_each(|it| self.actions.push(it));
+                self.actions.push(action);
+                if let Some(suspicion) = suspicion {
+                    self.actions.push(suspicion);
+                }
             }
             FromMesh::Peer(event) => {
                 if let Some(event) = self.unseal_event(event) {
@@ -83,6 +83,7 @@ impl Node {
             FromPeer::Up { link, peer } => {
                 self.on_member_up(link, peer.peer);
                 self.ask_for_directory(link);
+                // A private network has done this already, when the peer was still a stranger.
                 if !self.privacy.is_private() {
                     self.on_link_up(link, peer.peer);
                 }
@@ -127,9 +128,11 @@ impl Node {
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
             None => {}
         }
-        let packet = match expand(&self.chain, &message)
-            .map_or_else(|| Packet::decode_by(&self.hooks, &message), Ok)
-        {
+        let decoded = match expand(&self.chain, &message) {
+            Some(proposal) => Ok(proposal),
+            None => Packet::decode_by(&self.hooks, &message),
+        };
+        let packet = match decoded {
             Ok(packet) => packet,
             Err(malformed) => return self.penalise(link, malformed.into()),
         };
@@ -137,7 +140,7 @@ impl Node {
         if gossip.is_some() && !traits.is_gossip {
             return self.penalise(link, Fault::Unsolicited);
         }
-        let relayed = gossip.filter(|it| traits.is_repeated || *it == Attempt::default());
+        let relayed = gossip.filter(|attempt| traits.is_repeated || *attempt == Attempt::default());
         self.gossip = relayed.map(|attempt| Gossip {
             link,
             attempt,
@@ -230,10 +233,13 @@ impl Node {
         }
         // The mesh does not know circuits, whose far end is not authenticated by a handshake.
         let peer = self.mesh.peer(link);
-        self.gossip.take_if(|Gossip { author, message, .. }| {
-            peer.filter(|_| peer == *author)
-                .is_some_and(|author| self.mesh.skip_relay(self.now, link, author, message.len()))
-        });
+        if let Some(peer) = peer
+            && let Some(Gossip { author, message, .. }) = &self.gossip
+            && *author == Some(peer)
+            && self.mesh.skip_relay(self.now, link, peer, message.len())
+        {
+            self.gossip = None;
+        }
         if peer.is_some() && self.gossip.is_none() {
             self.consensus.handle_unrelayed_vote(self.now, link, vote);
         } else {

@@ -84,8 +84,9 @@ impl Node {
 
     /// Offers an earlier broadcast again to the peers that lack it.
     pub(super) fn reoffer(&mut self, packet: &Packet, author: Option<PeerId>) {
+        let is_validator = |peer| self.validator_peers().any(|validator| validator == peer);
         // A relay forwards each message only once, to the peers connected at that time.
-        for link in self.circuits.preferred(|peer| self.validator_peers().any(|it| it == peer)) {
+        for link in self.circuits.preferred(is_validator) {
             self.unicast(link, packet);
         }
         let (lane, message) = (packet.traits().lane, packet.encode());

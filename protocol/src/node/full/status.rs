@@ -126,12 +126,13 @@ impl Node {
             return describe_stranded(self.chain.state()).unwrap_or_default();
         }
         if reason.is_empty() {
-            let invalid = || {
-                let why = self.pending_rejection()?;
-                Some(format!("a pending transaction has become invalid ({why}): cancel it"))
+            if let Some(wait) = self.dice_wait(self.now) {
+                return wait.to_string();
+            }
+            return match self.pending_rejection() {
+                Some(why) => format!("a pending transaction has become invalid ({why}): cancel it"),
+                None => String::new(),
             };
-            let dice = self.dice_wait(self.now).map(|wait| wait.to_string());
-            return dice.or_else(invalid).unwrap_or_default();
         }
         match self.blocking_invalid_block(self.now) {
             Some((_, invalid)) => format!("{reason}; {invalid}"),
@@ -163,8 +164,11 @@ impl Node {
         if self.consensus.is_epoch_disputed() {
             return Some(DISPUTED_BY_VALIDATORS);
         }
-        let dispute = self.consensus.index().map_or(DISPUTED_BRANCH, |_| DISPUTED_BY_VALIDATORS);
-        self.consensus.is_branch_disputed().then_some(dispute)
+        if !self.consensus.is_branch_disputed() {
+            return None;
+        }
+        let is_validator = self.consensus.index().is_some();
+        Some(if is_validator { DISPUTED_BY_VALIDATORS } else { DISPUTED_BRANCH })
     }
 
     /// Returns whether this is the only validator, and waits for peers to send the blocks that its
@@ -183,7 +187,9 @@ impl Node {
     fn is_at_stranded_table(&self) -> bool {
         let state = self.chain.state();
         let tables = state.stranded_rolls().filter_map(|roll| state.table(roll.table));
-        tables.flat_map(|it| it.table.seats()).any(|seat| seat.player.0 == self.signer.peer().0)
+        tables
+            .flat_map(|entry| entry.table.seats())
+            .any(|seat| seat.player.0 == self.signer.peer().0)
     }
 }
 

@@ -158,7 +158,9 @@ impl Beacons {
     pub(super) fn add_secret(&mut self, key: DiceKeyId, secret: ShareSecret) {
         match self.by_key.get_mut(&key) {
             Some(beacon) => beacon.adopt(secret),
-            None => _ = self.future_shares.insert(key, secret),
+            None => {
+                self.future_shares.insert(key, secret);
+            }
         }
     }
 
@@ -169,7 +171,10 @@ impl Beacons {
 
     #[cfg(feature = "simulation")]
     pub(super) fn has_own_share(&self, key: DiceKeyId, view: View) -> Option<bool> {
-        let beacon = self.by_key.get(&key).filter(|_| self.rolling.contains_key(&view))?;
+        if !self.rolling.contains_key(&view) {
+            return None;
+        }
+        let beacon = self.by_key.get(&key)?;
         Some(beacon.share_to_serve(view).is_some())
     }
 
@@ -192,7 +197,9 @@ impl Beacons {
             return None;
         }
         // Just after a start, the secret is not open yet. The share must then not count as sent.
-        self.by_key.get(&key).filter(|beacon| beacon.has_secret())?;
+        if !self.by_key.get(&key)?.has_secret() {
+            return None;
+        }
         Some((key, self.handle(now, key, beacon::Input::Voted { view })?.attachment(view)?))
     }
 
@@ -238,7 +245,9 @@ const fn notice(roll: &PendingRoll, dice: Dice) -> Notice {
 /// Returns the views of the rolls that are waiting for a coin, each with its dice key.
 fn pending_rolls(state: &State) -> BTreeMap<View, DiceKeyId> {
     let rolls = state.meta().awaiting_coins();
-    rolls.map(|it| (it.view, DiceKeyId { epoch: it.epoch, version: it.key_version })).collect()
+    rolls
+        .map(|roll| (roll.view, DiceKeyId { epoch: roll.epoch, version: roll.key_version }))
+        .collect()
 }
 
 #[cfg(test)]

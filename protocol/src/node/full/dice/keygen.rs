@@ -38,9 +38,13 @@ impl KeyGenerator {
         if self.is_disabled {
             return;
         }
-        let joined = |it: &Generation| Some((it.epoch, member_index(state, it, signer.peer())?));
-        let joined: Vec<(Epoch, ValidatorIndex)> = generations(state).filter_map(joined).collect();
-        self.participants.retain(|epoch, _| joined.iter().any(|(of, _)| of == epoch));
+        let membership = |generation: &Generation| {
+            Some((generation.epoch, member_index(state, generation, signer.peer())?))
+        };
+        let joined: Vec<(Epoch, ValidatorIndex)> =
+            generations(state).filter_map(membership).collect();
+        self.participants
+            .retain(|epoch, _| joined.iter().any(|(joined_epoch, _)| joined_epoch == epoch));
         for (epoch, index) in joined {
             let join =
                 || Participant::new(signer.network(), index, signer.keypair()).with_hooks(hooks);
@@ -84,13 +88,15 @@ impl KeyGenerator {
         &'a self,
         chain: &'a Chain,
     ) -> impl Iterator<Item = &'a SignedRecord> {
-        self.participants.iter().flat_map(|(epoch, it)| chain.records_of(*epoch, it.index()))
+        self.participants
+            .iter()
+            .flat_map(|(epoch, participant)| chain.records_of(*epoch, participant.index()))
     }
 }
 
 /// The generations to take part in. A blocked preparation must not become ready.
 fn generations(state: &State) -> impl Iterator<Item = &Generation> {
-    let next = state.next_generation().filter(|_| !state.is_preparation_blocked());
+    let next = if state.is_preparation_blocked() { None } else { state.next_generation() };
     [state.generation(), next].into_iter().flatten()
 }
 

@@ -94,7 +94,10 @@ impl Node {
     /// Whether this node has its share of a dice key. `None` if it does not use that key, or if a
     /// step of key generation is scheduled.
     pub fn has_key_share(&self, key: DiceKeyId) -> Option<bool> {
-        self.dice.beacons.has_secret(key).filter(|_| self.dice.keygen.deadline().is_none())
+        if self.dice.keygen.deadline().is_some() {
+            return None;
+        }
+        self.dice.beacons.has_secret(key)
     }
 
     /// Whether this node has computed its share of a coin. `None` if no final roll waits for it.
@@ -109,7 +112,8 @@ impl Node {
         self.dice.beacons.update_keys(self.now, state, self.consensus.view(), |id| {
             let key = state.dice_key(id.epoch, id.version).expect("the state keeps past keys");
             let key = key.table_by(&self.hooks).expect("validated before it was activated");
-            let dealt = self.genesis.dealt().filter(|_| id.epoch == Epoch(0));
+            // A key that was dealt in the genesis serves only epoch 0.
+            let dealt = if id.epoch == Epoch(0) { self.genesis.dealt() } else { None };
             let secret = dealt.and_then(|dealt| {
                 let index = self.consensus.validators().index(&self.signer.peer())?;
                 dealt.open_share(index, &SealingSecret::of(self.signer.keypair())).ok()
@@ -208,7 +212,8 @@ impl Node {
 
     fn broadcast_share(&mut self, view: View, key: DiceKeyId, share: CoinShare) {
         // A frozen roll outlasts its epoch, and this validator's index may change with the epoch.
-        if let Some(index) = self.consensus.index().filter(|_| key.epoch == self.consensus.epoch())
+        if key.epoch == self.consensus.epoch()
+            && let Some(index) = self.consensus.index()
         {
             self.broadcast(&Packet::Share { view, key, index, share }, Attempt::default());
         }
@@ -227,7 +232,7 @@ impl Node {
         let input = beacon::Input::Share { link, index, view, share };
         let Some(beacon) = self.dice.beacons.handle(self.now, key, input) else { return false };
         let is_valid = beacon.vouches_for(view, index, &share);
-        if let Some(public) = beacon.public_key(index).filter(|_| is_valid) {
+        if is_valid && let Some(public) = beacon.public_key(index) {
             self.chain.vouch(key, view, public, share);
         }
         is_valid
@@ -297,12 +302,18 @@ impl Node {
     /// Sends the complaint for which this validator refuses rolls to the others (`docs/epochs.md`,
     /// F6). Gossip skips its author's neighbours, which a faulty author may not have told.
     pub(super) fn spread_complaint(&mut self) {
-        let complaint = self.consensus.index().and(self.chain.blocking_complaint());
-        let Some(packet) = complaint.cloned().map(Packet::KeyGeneration) else { return };
+        if self.consensus.index().is_none() {
+            return;
+        }
+        let Some(complaint) = self.chain.blocking_complaint() else { return };
+        let packet = Packet::KeyGeneration(complaint.clone());
         let validators = self.consensus.validators().indexes();
-        let links: Vec<_> =
-            validators.filter_map(|it| self.consensus.route_to_validator(it)).collect();
-        links.into_iter().for_each(|link| self.unicast(link, &packet));
+        let links: Vec<_> = validators
+            .filter_map(|validator| self.consensus.route_to_validator(validator))
+            .collect();
+        for link in links {
+            self.unicast(link, &packet);
+        }
         self.reoffer(&packet, Some(self.signer.peer()));
     }
 
@@ -319,7 +330,8 @@ impl Node {
         match outcome {
             Ok(()) | Err(RecordPoolError::Known) => {
                 // Without an author, every node would offer the record to every other.
-                if let Some(author) = heading.and_then(|it| self.dealer(it.epoch, it.author))
+                if let Some(heading) = heading
+                    && let Some(author) = self.dealer(heading.epoch, heading.author)
                     && let Some(gossip) = &mut self.gossip
                 {
                     gossip.set_author(author);

@@ -20,8 +20,10 @@ impl Node {
     /// Returns the validator with this index in the current epoch; `None` if consensus is already
     /// in a later one.
     pub(crate) fn validator(&self, index: ValidatorIndex) -> Option<PeerId> {
-        let is_current = self.consensus.epoch() == self.epochs.current();
-        is_current.then(|| self.consensus.validators().peer(index)).flatten()
+        if self.consensus.epoch() != self.epochs.current() {
+            return None;
+        }
+        self.consensus.validators().peer(index)
     }
 
     /// Handles two conflicting votes from one validator.
@@ -39,8 +41,8 @@ impl Node {
     /// Handles misconduct in key generation. A false complaint is not submitted, because only the
     /// current state can prove it false.
     pub(crate) fn on_bad_deal(&mut self, Evidence { author, offence, records }: Evidence) {
-        let epoch = records.first().and_then(|record| record.read().ok()).map(|it| it.epoch);
-        let Some(dealer) = epoch.and_then(|epoch| self.dealer(epoch, author)) else { return };
+        let Some(Ok(record)) = records.first().map(|signed| signed.read()) else { return };
+        let Some(dealer) = self.dealer(record.epoch, author) else { return };
         // Among the current validators, it may have a different index or none.
         if let Some(validator) = self.consensus.validators().index(&dealer) {
             self.report_misconduct(validator, offence.what());
@@ -67,7 +69,7 @@ impl Node {
     pub(crate) fn dealer(&self, epoch: Epoch, index: ValidatorIndex) -> Option<PeerId> {
         let state = self.chain.state();
         let mut generations = [state.generation(), state.next_generation()].into_iter().flatten();
-        Some(generations.find(|it| it.epoch == epoch)?.member(index)?.peer)
+        Some(generations.find(|generation| generation.epoch == epoch)?.member(index)?.peer)
     }
 
     fn accuse(&mut self, guilty: PeerId, accusation: Accusation) {
@@ -89,12 +91,12 @@ impl Node {
                 continue;
             }
             let is_early = accusation.epoch().is_some_and(|epoch| epoch > current);
-            let is_submitted = match self.chain.judge(&validator, &accusation) {
+            let is_done = match self.chain.judge(&validator, &accusation) {
                 Ok(_) => self.accuse_on_chain(validator, accusation.clone()),
                 Err(Rejection::OldRules) => false,
                 Err(_) => !is_early,
             };
-            if !is_submitted {
+            if !is_done {
                 self.epochs.queue_accusation(validator, since, accusation);
             }
         }

@@ -41,8 +41,9 @@ impl Node {
     fn note_release(&mut self, peer: PeerId, version: u32) {
         let validator = self.consensus.validators().index(&peer);
         // A circuit can claim any name.
-        let validator = validator.filter(|it| Some(*it) != self.consensus.index());
-        let version = validator.map_or(rules::NEWEST, |_| version);
+        let validator = validator.filter(|index| Some(*index) != self.consensus.index());
+        // Only another validator's release can hold back an upgrade.
+        let version = if validator.is_some() { version } else { rules::NEWEST };
         let is_news = self.epochs.set_supported_rules(peer, version);
         self.chain.set_supported_rules(self.epochs.supported_rules());
         let Some(validator) = validator else { return };
@@ -50,7 +51,9 @@ impl Node {
         if self.consensus.finalized().height == Height(0) && self.consensus.epoch() == Epoch(0) {
             self.chain.founding_mut().on_greeting(validator, version);
             // A player without blocks is more likely joining an existing network.
-            needed = self.consensus.index().map_or(needed, |_| self.chain.founding().wanted());
+            if self.consensus.index().is_some() {
+                needed = self.chain.founding().wanted();
+            }
         }
         if is_news && version < needed {
             let diagnostic = Diagnostic::OlderRelease { validator, rules: version };
@@ -62,7 +65,10 @@ impl Node {
     pub(crate) fn note_first_proposal(&mut self, block: &Block) {
         let view = block.header.view;
         let is_current = view == self.consensus.view() && self.consensus.index().is_some();
-        let Some(version) = self.chain.first_rules_of(block).filter(|_| is_current) else { return };
+        if !is_current {
+            return;
+        }
+        let Some(version) = self.chain.first_rules_of(block) else { return };
         let leader = self.consensus.validators().leader(view);
         if self.consensus.is_leader() {
             self.chain.founding_mut().on_own_proposal(version);
@@ -78,8 +84,9 @@ impl Node {
     /// Reports if the first block, which has just become final, has other founders' rules.
     pub(crate) fn report_first_rules(&mut self) {
         let (rules, wanted) = (self.chain.state().rules(), self.chain.founding().wanted());
-        let dissenters = self.chain.founding().dissenters().filter(|it| it.1 == rules);
-        let validators: Vec<_> = dissenters.map(|it| it.0).collect();
+        let dissenters =
+            self.chain.founding().dissenters().filter(|(_, version)| *version == rules);
+        let validators: Vec<_> = dissenters.map(|(founder, _)| founder).collect();
         if !validators.is_empty() && self.consensus.index().is_some() {
             let diagnostic = Diagnostic::OtherFirstRules { rules, wanted, validators };
             self.actions.diagnostics_mut().push(diagnostic);
@@ -88,20 +95,26 @@ impl Node {
 
     /// The founders that want other first rules than this one, and a description.
     pub(crate) fn first_rules_dispute(&self) -> Option<(Vec<ValidatorIndex>, String)> {
-        self.consensus.index()?;
-        if self.consensus.epoch() > Epoch(0) || self.consensus.tip().hash != self.chain.network() {
+        if self.consensus.index().is_none()
+            || self.consensus.epoch() > Epoch(0)
+            || self.consensus.tip().hash != self.chain.network()
+        {
             return None;
         }
         let founding = self.chain.founding();
         let mut by_rules: BTreeMap<u32, Vec<ValidatorIndex>> = BTreeMap::new();
-        founding.dissenters().for_each(|(who, rules)| by_rules.entry(rules).or_default().push(who));
+        for (founder, rules) in founding.dissenters() {
+            by_rules.entry(rules).or_default().push(founder);
+        }
+        if by_rules.is_empty() {
+            return None;
+        }
         let wishes = by_rules.iter().map(|(rules, who)| format!("{} for {rules}", Validators(who)));
         let description = format!(
             "the founders disagree about the first rules: this one asks for rules {}, {}",
             founding.wanted(),
             wishes.collect::<Vec<_>>().join(", ")
         );
-        (!by_rules.is_empty())
-            .then(|| (founding.dissenters().map(|it| it.0).collect(), description))
+        Some((founding.dissenters().map(|(founder, _)| founder).collect(), description))
     }
 }

@@ -41,8 +41,8 @@ impl Node {
     /// mean that someone holds the keys of former validators.
     pub fn expect_milestone(&mut self, milestone: Milestone) {
         let newest = self.consensus.ended().map(|ended| &ended.end);
-        let journal_state = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
-        if let Err(halt) = self.epochs.expect(milestone, journal_state) {
+        let closings = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
+        if let Err(halt) = self.epochs.expect(milestone, closings) {
             self.actions.halt(halt);
         }
     }
@@ -50,6 +50,7 @@ impl Node {
     /// Handles a new link or circuit to a member.
     pub(super) fn on_member_up(&mut self, link: LinkId, peer: PeerId) {
         self.unicast(link, &Packet::Consensus(GREETING));
+        // Until its greeting arrives, the peer may be unable to decode this epoch's gossip.
         if self.epochs.current() > Epoch(0) {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
@@ -178,7 +179,7 @@ impl Node {
         let must_mute = |link: &LinkId| {
             self.epochs.greeting(*link).is_none() && !self.privacy.is_stranger(*link)
         };
-        for link in self.mesh.peers().map(|it| it.link).filter(must_mute).collect::<Vec<_>>() {
+        for link in self.mesh.peers().map(|peer| peer.link).filter(must_mute).collect::<Vec<_>>() {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
         self.schedule_key_generation();
@@ -191,9 +192,9 @@ impl Node {
     }
 
     pub(super) fn current_and_next_validators(&self) -> BTreeSet<PeerId> {
-        let next =
-            self.chain.state().next_generation().into_iter().flat_map(|it| it.members.iter());
-        self.validator_peers().chain(next.map(|member| member.peer)).collect()
+        let next = self.chain.state().next_generation();
+        let members = next.into_iter().flat_map(|generation| generation.members.iter());
+        self.validator_peers().chain(members.map(|member| member.peer)).collect()
     }
 }
 

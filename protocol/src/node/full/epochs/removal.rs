@@ -32,38 +32,43 @@ impl Node {
             return None;
         }
         let own = self.signer.peer();
-        let reconfiguration =
-            state.reconfiguration().filter(|it| it.has(&own) && it.preparing.is_none())?;
+        let reconfiguration = state.reconfiguration()?;
+        if !reconfiguration.has(&own) || reconfiguration.preparing.is_some() {
+            return None;
+        }
         let change = automatic_removal(state)?;
         let now = self.wall_clock();
-        let open = || state.proposals().filter(|(_, it)| now <= it.made.plus_millis(PROPOSAL_MS));
+        let open = || {
+            state.proposals().filter(|(_, proposal)| now <= proposal.made.plus_millis(PROPOSAL_MS))
+        };
         // Any change removes the dealer, so the operator's own choice is as good.
-        let has_precedence = |it: &Proposal| {
-            it.approvals.contains(&own)
-                && !is_removal(reconfiguration, &it.change)
-                && now < it.made.plus_millis(PRECEDENCE_MS)
+        let has_precedence = |proposal: &Proposal| {
+            proposal.approvals.contains(&own)
+                && !is_removal(reconfiguration, &proposal.change)
+                && now < proposal.made.plus_millis(PRECEDENCE_MS)
         };
         // A vote that has become invalid stays pending, and must not block the next one.
         let is_vote = |operation: &Operation| match operation {
             Operation::Propose { change } => reconfiguration.after(change).is_ok(),
             Operation::Approve { proposer, change } => {
-                open().any(|(by, it)| by == *proposer && it.change.hash() == *change)
+                open().any(|(by, proposal)| by == *proposer && proposal.change.hash() == *change)
             }
             _ => false,
         };
-        if self.chain.waiting_of(&own).any(|it| is_vote(&it.transaction().operation))
-            || open().any(|(_, it)| has_precedence(it))
+        if self.chain.waiting_of(&own).any(|pending| is_vote(&pending.transaction().operation))
+            || open().any(|(_, proposal)| has_precedence(proposal))
         {
             return None;
         }
         // A faulty validator can withdraw or renew its proposal at will. So each validator makes
         // its own, and the oldest are approved first.
-        let removals = || open().filter(|(_, it)| is_removal(reconfiguration, &it.change));
+        let removals =
+            || open().filter(|(_, proposal)| is_removal(reconfiguration, &proposal.change));
         if removals().all(|(by, _)| by != own) {
             return Some(Operation::Propose { change: Box::new(change) });
         }
-        let unapproved = removals().filter(|(_, it)| !it.approvals.contains(&own));
-        let (proposer, oldest) = unapproved.min_by_key(|(_, it)| it.made)?;
+        let unapproved = removals().filter(|(_, proposal)| !proposal.approvals.contains(&own));
+        let (proposer, oldest) = unapproved.min_by_key(|(_, proposal)| proposal.made)?;
         Some(Operation::Approve { proposer, change: oldest.change.hash() })
     }
 }
@@ -71,7 +76,10 @@ impl Node {
 /// The change with which validators free the stranded rolls by themselves. `None` if it is up to
 /// their operators: the rules need an upgrade, or more than f marked validators would leave (V3).
 pub(crate) fn automatic_removal(state: &State) -> Option<Change> {
-    let reconfiguration = state.reconfiguration().filter(|it| it.rules >= rules::REDRAW)?;
+    let reconfiguration = state.reconfiguration()?;
+    if reconfiguration.rules < rules::REDRAW {
+        return None;
+    }
     let dealers = state.faulty_dealers(state.stranded_rolls().next()?).collect();
     let change = Change { leave: List::new(dealers).ok()?, join: List::default(), rules: None };
     let remaining = reconfiguration.after(&change).ok()?.len();

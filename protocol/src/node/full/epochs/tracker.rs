@@ -114,7 +114,9 @@ impl Epochs {
             );
             return Err(Halt::new(HaltCause::UnknownRules, reason));
         }
-        if let Some(milestone) = self.milestone.filter(|it| it.contradicts(closing)) {
+        if let Some(milestone) = self.milestone
+            && milestone.contradicts(closing)
+        {
             return Err(Halt::contradicted(&milestone));
         }
         self.current = closing.epoch;
@@ -128,9 +130,9 @@ impl Epochs {
     pub(super) fn expect(
         &mut self,
         milestone: Milestone,
-        mut journal_state: impl Iterator<Item = Closing>,
+        mut past: impl Iterator<Item = Closing>,
     ) -> Result<(), Halt> {
-        if journal_state.any(|closing| milestone.contradicts(&closing)) {
+        if past.any(|closing| milestone.contradicts(&closing)) {
             return Err(Halt::contradicted(&milestone));
         }
         self.milestone = Some(milestone);
@@ -171,7 +173,10 @@ impl Epochs {
 
     /// Records that a peer sent its consensus status for `epoch`.
     pub(super) fn on_status(&mut self, link: LinkId, epoch: Epoch) {
-        if let Some(greeting) = self.greetings.get_mut(&link).filter(|_| epoch > Epoch(0)) {
+        // A peer sends messages of later epochs only after this node's greeting has arrived.
+        if epoch > Epoch(0)
+            && let Some(greeting) = self.greetings.get_mut(&link)
+        {
             *greeting = Greeting::Mutual;
         }
     }

@@ -77,13 +77,16 @@ impl Node {
         let may_propose = (is_urgent || self.epochs.supported_rules() >= version)
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
-        let approve = |version| self.approval(version, |it| !it.approvals.contains(&own));
+        let approve =
+            |version| self.approval(version, |proposal| !proposal.approvals.contains(&own));
         // Other validators may have seen an older greeting that this one has not.
         let accepts_older = self.epochs.accepts_older_upgrade() && state.rules() < rules::REDRAW;
-        let approval =
-            approve(version).or_else(|| approve(rules::REDRAW).filter(|_| accepts_older));
-        if let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) {
-            self.submit_unattended(operation);
+        if let Some(approval) = approve(version) {
+            self.submit_unattended(approval);
+        } else if accepts_older && let Some(approval) = approve(rules::REDRAW) {
+            self.submit_unattended(approval);
+        } else if may_propose {
+            self.submit_unattended(proposal(version));
         }
     }
 
@@ -99,23 +102,29 @@ impl Node {
     /// which the upgrade would cancel. A change that a stranded roll blocks does not count.
     fn may_vote_on_upgrade(&self) -> bool {
         let own = self.signer.peer();
-        let mut pending = self.chain.waiting_of(&own).map(|it| &it.transaction().operation);
         let state = self.chain.state();
-        let is_blocked = state.is_preparation_blocked();
-        state
-            .reconfiguration()
-            .is_some_and(|it| it.has(&own) && (it.preparing.is_none() || is_blocked))
-            && !pending
-                .any(|it| matches!(it, Operation::Propose { .. } | Operation::Approve { .. }))
+        let Some(reconfiguration) = state.reconfiguration() else { return false };
+        let is_preparing = reconfiguration.preparing.is_some() && !state.is_preparation_blocked();
+        if !reconfiguration.has(&own) || is_preparing {
+            return false;
+        }
+        let mut operations =
+            self.chain.waiting_of(&own).map(|pending| &pending.transaction().operation);
+        !operations.any(|operation| {
+            matches!(operation, Operation::Propose { .. } | Operation::Approve { .. })
+        })
     }
 
     /// An approval of the selected upgrade proposal with the most approvals, the oldest of equals.
     fn approval(&self, version: u32, select: impl Fn(&Proposal) -> bool) -> Option<Operation> {
         let (change, now) = (change_to(version), self.wall_clock());
-        let open = self.chain.state().proposals().filter(|(_, it)| {
-            it.change == change && now <= it.made.plus_millis(PROPOSAL_MS) && select(it)
+        let open = self.chain.state().proposals().filter(|(_, proposal)| {
+            proposal.change == change
+                && now <= proposal.made.plus_millis(PROPOSAL_MS)
+                && select(proposal)
         });
-        let (proposer, _) = open.min_by_key(|(_, it)| (Reverse(it.approvals.len()), it.made))?;
+        let (proposer, _) =
+            open.min_by_key(|(_, proposal)| (Reverse(proposal.approvals.len()), proposal.made))?;
         Some(Operation::Approve { proposer, change: change.hash() })
     }
 }

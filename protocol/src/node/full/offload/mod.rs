@@ -33,7 +33,8 @@ const JOB_SIGNATURES: usize = 32;
 const MAX_UNFINISHED: usize = 2048;
 /// The maximum number of parked transactions of one light node: twice its pending limit.
 const MAX_PARKED_PER_CLIENT: usize = 128;
-/// The same for a full node. One peer alone must not make an idle node refuse submissions.
+/// The maximum number of parked transactions of one full node. One peer alone must not make an idle
+/// node refuse submissions.
 const MAX_PARKED_PER_PEER: usize = 512;
 
 /// The work that waits for jobs.
@@ -137,6 +138,7 @@ impl Node {
         let limit = if is_client { MAX_PARKED_PER_CLIENT } else { MAX_PARKED_PER_PEER };
         let is_full = self.offload.parked.is_full() || ahead >= limit;
         let is_saturated = self.chain.unfinished_checks() >= MAX_UNFINISHED;
+        // Only the first of its link may skip the queue, or it would overtake earlier nonces.
         if ahead == 0 && (!needs_check || is_full || is_saturated) {
             return Some(signed);
         }

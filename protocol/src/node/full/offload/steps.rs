@@ -57,9 +57,9 @@ impl Node {
 
     /// Whether a request to build a block may be answered now. If not, a later step repeats it.
     pub(crate) fn admit_build(&mut self) -> bool {
-        let may = !self.offload.is_enabled || self.offload.steps.build == Build::Allowed;
-        self.offload.steps.build = if may { Build::Idle } else { Build::Postponed };
-        may
+        let is_allowed = !self.offload.is_enabled || self.offload.steps.build == Build::Allowed;
+        self.offload.steps.build = if is_allowed { Build::Idle } else { Build::Postponed };
+        is_allowed
     }
 
     /// Returns when to take the next step, if there is one.
@@ -71,10 +71,12 @@ impl Node {
 
     /// Takes the next step if it has waited too long for a tick. Returns whether it did.
     pub(crate) fn take_overdue_step(&mut self) -> bool {
-        let since =
-            self.step_deadline().map(|_| self.offload.steps.ready_since.unwrap_or(self.now));
-        self.offload.steps.ready_since = since;
-        let is_overdue = since.is_some_and(|since| since + MAX_STEP_DELAY <= self.now);
+        if self.step_deadline().is_none() {
+            self.offload.steps.ready_since = None;
+            return false;
+        }
+        let since = *self.offload.steps.ready_since.get_or_insert(self.now);
+        let is_overdue = since + MAX_STEP_DELAY <= self.now;
         if is_overdue {
             self.take_step();
         }

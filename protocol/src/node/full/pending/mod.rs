@@ -32,7 +32,7 @@ impl Node {
     /// cancel it. Whichever of the two becomes final first excludes the other.
     pub fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
         let own = self.signer.peer();
-        self.chain.waiting_of(&own).filter_map(|it| self.signer.withdrawal(it)).collect()
+        self.chain.waiting_of(&own).filter_map(|pending| self.signer.withdrawal(pending)).collect()
     }
 
     /// Returns why this node's oldest pending transaction has become invalid, if it has. It may
@@ -40,7 +40,10 @@ impl Node {
     /// [the caller](Self::withdrawals) or [the node](Self::set_withdraw_invalid).
     pub fn pending_rejection(&self) -> Option<Rejection> {
         let own = self.signer.peer();
-        let oldest = self.chain.waiting_of(&own).next().filter(|_| !self.chain.is_ready(&own))?;
+        let oldest = self.chain.waiting_of(&own).next()?;
+        if self.chain.is_ready(&own) {
+            return None;
+        }
         let result = self.chain.trial(&self.chain.finalized().0, self.wall_clock(), oldest);
         result.err().filter(|rejection| !rejection.is_early())
     }
@@ -191,6 +194,7 @@ impl Node {
             }
             return self.charge_for(Work::Players, link, 1);
         }
+        // Tested before the signature, so that a full mempool costs no verification.
         if !self.chain.has_room_for_anyone()
             && signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed))
         {
@@ -290,7 +294,9 @@ impl Node {
         self.pending.back_off(self.now, links.len());
         // Statuses confirm a greeting, and are rare among many validators. They also repeat it.
         if self.privacy.is_private() || !self.consensus.has_many_validator_links() {
-            links.into_iter().for_each(|link| self.repeat_greeting(link));
+            for link in links {
+                self.repeat_greeting(link);
+            }
         }
         for signed in self.own_records().cloned().collect::<Vec<_>>() {
             self.reoffer(&Packet::KeyGeneration(signed), Some(self.signer.peer()));
@@ -346,7 +352,9 @@ impl Node {
     pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
         for Evicted { transaction, rejection } in evicted {
             #[cfg(feature = "simulation")]
-            rejection.iter().for_each(|why| why.count(&self.hooks.coverage));
+            if let Some(rejection) = &rejection {
+                rejection.count(&self.hooks.coverage);
+            }
             // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
             let reject_reason = RejectReason::Rejected(rejection.unwrap_or(Rejection::NoRoom));
             self.report_dropped_to_clients(&transaction.id(), &reject_reason);

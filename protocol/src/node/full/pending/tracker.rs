@@ -80,12 +80,16 @@ impl Pending {
         own: &PeerId,
         operation: &Operation,
     ) -> Option<Nonce> {
-        let first = || {
-            let pending = chain.waiting_of(own).last().map(|it| it.transaction().nonce);
-            (!operation.needs_account())
-                .then(|| Nonce(pending.unwrap_or_default().0.saturating_add(1)))
+        let next = match chain.next_nonce(own) {
+            Some(next) => next,
+            None if operation.needs_account() => return None,
+            // Without an account, only the pending transactions show which nonces are taken.
+            None => {
+                let last = chain.waiting_of(own).last().map(|pending| pending.transaction().nonce);
+                Nonce(last.unwrap_or_default().0.saturating_add(1))
+            }
         };
-        Some(Nonce(chain.next_nonce(own).or_else(first)?.0.saturating_add(self.nonce_gap)))
+        Some(Nonce(next.0.saturating_add(self.nonce_gap)))
     }
 
     pub(crate) const fn clear_nonce_gap(&mut self) {
@@ -155,41 +159,43 @@ impl Pending {
     /// Keeps a transaction that was replaced in the mempool, if it is a local command. Returns
     /// whether the result of any local command depends on its replacement.
     pub(super) fn displace(&mut self, old: VerifiedTransaction, rejection: Rejection) -> bool {
-        let slot =
-            |it: &VerifiedTransaction| (it.transaction().sender.peer, it.transaction().nonce);
+        let slot = |command: &VerifiedTransaction| {
+            (command.transaction().sender.peer, command.transaction().nonce)
+        };
         let taken = slot(&old);
         if self.commands.contains(&old.id()) {
             self.displaced.insert(old.id(), (old, rejection));
         }
-        self.displaced.values().any(|(it, _)| slot(it) == taken)
+        self.displaced.values().any(|(command, _)| slot(command) == taken)
     }
 
     /// Returns the displaced commands that can no longer be included, and why each was displaced.
     pub(super) fn excluded(&self, chain: &Chain) -> Vec<(CommandId, Rejection)> {
-        let excluded = self.displaced.values().filter_map(|(it, rejection)| {
+        let excluded = self.displaced.values().filter_map(|(command, rejection)| {
             // That reason tells drivers that the exclusion may not last.
-            let is_removed = chain.exclusion(it)? == Rejection::NoAccount;
-            Some((it.id(), if is_removed { Rejection::NoAccount } else { rejection.clone() }))
+            let is_removed = chain.exclusion(command)? == Rejection::NoAccount;
+            Some((command.id(), if is_removed { Rejection::NoAccount } else { rejection.clone() }))
         });
         excluded.collect()
     }
 
     /// Returns the displaced commands whose nonces were used in skipped blocks.
     pub(super) fn skipped(&self, chain: &Chain) -> Vec<(CommandId, Rejection)> {
-        self.displaced.values().filter_map(|(it, _)| chain.skipped(it)).collect()
+        self.displaced.values().filter_map(|(command, _)| chain.skipped(command)).collect()
     }
 
     /// Whether a transaction is within its sender's rate limit for opening tables, counting pending
     /// openings. Always true for other operations.
     pub(super) fn may_open(&mut self, now: Time, chain: &Chain, new: &VerifiedTransaction) -> bool {
-        let opens = |it: &&VerifiedTransaction| {
-            matches!(it.transaction().operation, Operation::OpenTable { .. })
+        let opens = |pending: &&VerifiedTransaction| {
+            matches!(pending.transaction().operation, Operation::OpenTable { .. })
         };
-        let sender = new.transaction().sender.peer;
-        !opens(&new) || {
-            let openings = chain.waiting_of(&sender).filter(opens).count() as u64 + 1;
-            self.openings.affords(now, &sender, Config::OPENING_COSTS * openings)
+        if !opens(&new) {
+            return true;
         }
+        let sender = new.transaction().sender.peer;
+        let openings = chain.waiting_of(&sender).filter(opens).count() as u64 + 1;
+        self.openings.affords(now, &sender, Config::OPENING_COSTS * openings)
     }
 
     /// Charges the owner of a new table, whichever node admitted the transaction.

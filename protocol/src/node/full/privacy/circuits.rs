@@ -128,7 +128,8 @@ impl Circuits {
     /// within each group its own before the newest accepted ones.
     pub(crate) fn preferred(&self, is_validator: impl Fn(PeerId) -> bool) -> Vec<LinkId> {
         let groups = [(true, true), (true, false), (false, true), (false, false)];
-        let members = |group| self.select(|it| (is_validator(it.peer), it.is_own) == group);
+        let members =
+            |group| self.select(|circuit| (is_validator(circuit.peer), circuit.is_own) == group);
         groups.into_iter().flat_map(members).take(TARGET_CIRCUITS).collect()
     }
 
@@ -172,13 +173,15 @@ impl Circuits {
         relays: &[LinkId],
         candidates: impl Iterator<Item = PeerId>,
     ) -> Option<(LinkId, PeerId)> {
-        if self.circuits.values().filter(|it| it.is_own).count() >= TARGET_CIRCUITS {
+        if self.circuits.values().filter(|circuit| circuit.is_own).count() >= TARGET_CIRCUITS {
             return None;
         }
         let is_new =
-            |it: &PeerId| *it != self.own && !mesh.is_linked(*it) && self.to(*it).is_none();
-        let route = |peer| Some((*relays.iter().find(|it| mesh.is_next_to(**it, peer))?, peer));
+            |peer: &PeerId| *peer != self.own && !mesh.is_linked(*peer) && self.to(*peer).is_none();
+        let route =
+            |peer| Some((*relays.iter().find(|relay| mesh.is_next_to(**relay, peer))?, peer));
         let routes = candidates.filter(is_new).filter_map(route);
+        // Round robin: the peers after the last target sort first.
         let (relay, peer) = routes.min_by_key(|(_, peer)| (*peer <= self.last_target, *peer))?;
         self.last_target = peer;
         Some((self.open(Circuit { relay, peer, last_received: now, is_own: true }), peer))
@@ -196,7 +199,9 @@ impl Circuits {
         if !self.work.take(now, &peer, 1) {
             return None;
         }
-        if let Some((link, circuit)) = self.circuits.iter_mut().find(|(_, it)| it.peer == peer) {
+        if let Some((link, circuit)) =
+            self.circuits.iter_mut().find(|(_, circuit)| circuit.peer == peer)
+        {
             circuit.last_received = now;
             return Some(Accepted::Existing(*link));
         }
@@ -204,7 +209,7 @@ impl Circuits {
         if is_full && !self.replacements.take(now, &relay, 1) {
             return None;
         }
-        let replaced = is_full.then(|| self.victim()).flatten();
+        let replaced = if is_full { self.victim() } else { None };
         let link = self.open(Circuit { relay, peer, last_received: now, is_own: false });
         Some(Accepted::New { link, replaced })
     }
@@ -222,14 +227,19 @@ impl Circuits {
 
     /// Returns the circuits that peers have opened, newest first, each with its relay.
     fn accepted(&self) -> impl Iterator<Item = (LinkId, LinkId)> {
-        self.circuits.iter().filter(|(_, it)| !it.is_own).map(|(link, it)| (*link, it.relay))
+        self.circuits
+            .iter()
+            .filter(|(_, circuit)| !circuit.is_own)
+            .map(|(link, circuit)| (*link, circuit.relay))
     }
 
     /// Returns the oldest accepted circuit of the relay that has the most, so that a hostile relay
     /// displaces only its own.
     fn victim(&self) -> Option<LinkId> {
         let mut counts = BTreeMap::<LinkId, usize>::new();
-        self.accepted().for_each(|(_, relay)| *counts.entry(relay).or_default() += 1);
+        for (_, relay) in self.accepted() {
+            *counts.entry(relay).or_default() += 1;
+        }
         self.accepted().max_by_key(|(link, relay)| (counts[relay], *link)).map(|(link, _)| link)
     }
 
@@ -238,7 +248,11 @@ impl Circuits {
     }
 
     fn select(&self, predicate: impl Fn(&Circuit) -> bool) -> Vec<LinkId> {
-        self.circuits.iter().filter(|(_, it)| predicate(it)).map(|(link, _)| *link).collect()
+        self.circuits
+            .iter()
+            .filter(|(_, circuit)| predicate(circuit))
+            .map(|(link, _)| *link)
+            .collect()
     }
 }
 

@@ -88,8 +88,9 @@ impl Node {
             let relay = *relays.iter().find(|relay| self.mesh.is_next_to(**relay, peer))?;
             Some(Route { relay, peer })
         });
-        let next =
-            routes.min_by_key(|it| (Some(it.peer) <= self.circuits.key_sync().last_asked, it.peer));
+        // Round robin: the peers after the last one asked sort first.
+        let last_asked = self.circuits.key_sync().last_asked;
+        let next = routes.min_by_key(|route| (Some(route.peer) <= last_asked, route.peer));
         if let Some(route) = next {
             self.circuits.key_sync_mut().on_request_sent(self.now, route.peer);
             self.send_pairwise(route, &Packet::AskRotation);
@@ -149,7 +150,10 @@ impl Node {
             }
             // There may be another page.
             Ok(None) => self.sync_ends(route),
-            Err(_) => _ = self.circuits.key_sync_mut().asked.remove(&route.peer),
+            // The relay is not to blame, so this member's further responses are ignored instead.
+            Err(_) => {
+                self.circuits.key_sync_mut().asked.remove(&route.peer);
+            }
         }
     }
 
@@ -168,8 +172,8 @@ impl Node {
 
     fn send_pairwise(&mut self, Route { relay, peer }: Route, packet: &Packet) {
         let lane = packet.traits().lane;
-        let place = Scope::Between { from: self.signer.peer(), to: peer }.bytes(lane);
-        let sealed = self.privacy.keyring().seal_pairwise(peer, &place, &packet.encode());
+        let scope = Scope::Between { from: self.signer.peer(), to: peer }.bytes(lane);
+        let sealed = self.privacy.keyring().seal_pairwise(peer, &scope, &packet.encode());
         let Some(envelope) = sealed else { return };
         let message = Packet::Sealed { lane, envelope }.encode();
         self.charge_bytes(relay, message.len());

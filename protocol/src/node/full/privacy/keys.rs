@@ -34,9 +34,10 @@ const REMINDER_COST: u64 = 10;
 /// A node suspects a fork of the keys if gossip under an unknown key lasts this long. During an
 /// ordinary rotation it ends sooner.
 const FORK_DELAY: Duration = Duration::from_secs(2);
-/// The interval between attempts to repair a fork. Any stranger can cause them, so it doubles from
-/// the first value to the second.
-const FORK_INTERVALS: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(160)];
+/// The interval between attempts to repair a fork. Any stranger can cause them, so it doubles up to
+/// a limit.
+const MIN_REPAIR_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_REPAIR_INTERVAL: Duration = Duration::from_secs(160);
 /// The maximum number of links tracked for each rate limit.
 const MAX_LINKS: usize = 128;
 /// The work that must be left for a forwarded message to be handled: that of a false accusation.
@@ -93,7 +94,7 @@ impl Privacy {
             requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
             saw_unknown_key: false,
             repair_from: None,
-            repair_interval: FORK_INTERVALS[0],
+            repair_interval: MIN_REPAIR_INTERVAL,
             late_rotations: Buckets::new(REMINDER_RATE, KEYS),
             forwarded_by: None,
             forwarded_work: Buckets::new(work, MAX_LINKS),
@@ -151,7 +152,9 @@ impl Privacy {
 
     /// Makes a stranger a member, and returns its address.
     pub(super) fn promote(&mut self, link: LinkId) -> Option<Address> {
-        self.strangers.remove(&link).inspect(|_| _ = self.members.insert(link))
+        let address = self.strangers.remove(&link)?;
+        self.members.insert(link);
+        Some(address)
     }
 
     /// Forgets a link. Returns whether it led to a member.
@@ -180,8 +183,8 @@ impl Privacy {
 
     /// Whether a stranger's sealed gossip has used up its work budget.
     pub(crate) fn is_over_budget(&mut self, now: Time, link: LinkId) -> bool {
-        let stranger = self.strangers.get(&link);
-        stranger.is_some_and(|it| !self.forwarded_work.affords(now, &it.peer, RESERVED_WORK))
+        let Some(stranger) = self.strangers.get(&link) else { return false };
+        !self.forwarded_work.affords(now, &stranger.peer, RESERVED_WORK)
     }
 
     pub(super) const fn on_unknown_key(&mut self) {
@@ -201,7 +204,10 @@ impl Privacy {
 
     /// Returns a reminder to broadcast to the users of `key`, unless that is the newest key.
     pub(super) fn reminder_for(&mut self, now: Time, key: KeyId) -> Option<(Packet, Attempt)> {
-        let packet = if self.key_id() == Some(key) { None } else { self.take_reminder(now) }?;
+        if self.key_id() == Some(key) {
+            return None;
+        }
+        let packet = self.take_reminder(now)?;
         self.last_reminder = self.last_reminder.next();
         Some((packet, self.last_reminder))
     }
@@ -216,7 +222,7 @@ impl Privacy {
             return None;
         }
         self.repair_from = Some(now + self.repair_interval);
-        self.repair_interval = (self.repair_interval * 2).min(FORK_INTERVALS[1]);
+        self.repair_interval = (self.repair_interval * 2).min(MAX_REPAIR_INTERVAL);
         let packet = Packet::Rotation(self.keyring.newest()?.clone());
         self.last_reminder = self.last_reminder.next();
         Some((packet, self.last_reminder, self.keyring.old_keys().collect()))
@@ -230,9 +236,11 @@ impl Privacy {
         key: KeyId,
         endorsed: &Endorsed,
     ) -> Option<Heard> {
-        let is_due =
-            self.keyring.may_follow(endorsed) && self.late_rotations.take(now, &key, REMINDER_COST);
-        is_due.then(|| self.keyring.hear_late(now, endorsed)).flatten()
+        if !self.keyring.may_follow(endorsed) || !self.late_rotations.take(now, &key, REMINDER_COST)
+        {
+            return None;
+        }
+        self.keyring.hear_late(now, endorsed)
     }
 
     /// Switches to the validators that propose and endorse keys in a new epoch.
@@ -258,10 +266,14 @@ impl Privacy {
         is_validator: bool,
     ) -> Result<(Endorsed, Heard), RotationError> {
         let plan = roster.plan(changes);
-        if is_validator && plan.values().any(|it| *it == Membership::Undecided) {
+        if is_validator && plan.values().any(|membership| *membership == Membership::Undecided) {
             return Err(RotationError::Unsound);
         }
-        let members = plan.iter().filter(|(_, it)| it.is_member()).map(|(peer, _)| *peer).collect();
+        let members = plan
+            .iter()
+            .filter(|(_, membership)| membership.is_member())
+            .map(|(peer, _)| *peer)
+            .collect();
         self.keyring.propose(now, &mut self.rng, &members, roster.height())
     }
 
@@ -275,7 +287,9 @@ impl Privacy {
     ) -> Result<(Endorsed, Heard), RotationError> {
         let listed_at = self.keyring.pending_key(&id).and_then(|key| key.listed_at());
         let earliest = self.keyring.key().and_then(NetworkKey::listed_at).unwrap_or(Height(0));
-        if listed_at.is_some_and(|it| it < earliest || it.0 > height.0 + MAX_ENDORSER_LAG) {
+        if let Some(listed_at) = listed_at
+            && (listed_at < earliest || listed_at.0 > height.0 + MAX_ENDORSER_LAG)
+        {
             return Err(RotationError::Unsound);
         }
         self.keyring.endorse(now, id)
@@ -287,7 +301,11 @@ impl Privacy {
 
     /// Takes the current key's member list from a rotation and persists it. Returns whether it did.
     pub(super) fn learn_members(&mut self, endorsed: &Endorsed, actions: &mut Actions) -> bool {
-        self.keyring.learn_members(endorsed).then(|| self.persist(actions)).is_some()
+        let has_learned = self.keyring.learn_members(endorsed);
+        if has_learned {
+            self.persist(actions);
+        }
+        has_learned
     }
 
     /// See [`learn_ends`].
@@ -304,13 +322,15 @@ impl Privacy {
     pub(super) fn report(&mut self, id: Hash, heard: Heard, actions: &mut Actions) {
         let notice = match heard {
             Heard::Known => None,
-            Heard::Pending => self.keyring.pending().find(|it| it.id == id).map(|pending| {
-                let (by, needed) = (pending.by.len() as u16, self.keyring.needed() as u16);
-                Notice::RotationProposed { id, version: pending.version, by, needed }
-            }),
+            Heard::Pending => {
+                self.keyring.pending().find(|rotation| rotation.id == id).map(|pending| {
+                    let (by, needed) = (pending.by.len() as u16, self.keyring.needed() as u16);
+                    Notice::RotationProposed { id, version: pending.version, by, needed }
+                })
+            }
             Heard::Changed => {
                 (self.saw_unknown_key, self.repair_from) = (false, None);
-                self.repair_interval = FORK_INTERVALS[0];
+                self.repair_interval = MIN_REPAIR_INTERVAL;
                 self.persist(actions);
                 Some(Notice::KeyChanged {
                     version: self.keyring.key().map_or(0, NetworkKey::version),
@@ -347,11 +367,11 @@ impl Privacy {
     }
 
     pub(crate) fn status(&self) -> Option<PrivateStatus> {
-        let pending = self.keyring.pending().map(|it| RotationStatus {
-            id: it.id,
-            version: it.version,
-            endorsed_by: it.by.iter().map(|index| index.0).collect(),
-            members: it.members,
+        let pending = self.keyring.pending().map(|rotation| RotationStatus {
+            id: rotation.id,
+            version: rotation.version,
+            endorsed_by: rotation.by.iter().map(|index| index.0).collect(),
+            members: rotation.members,
         });
         let (strangers, status) = (self.strangers.len() as u16, PrivateStatus::of(&self.keyring)?);
         Some(PrivateStatus { pending: pending.collect(), strangers, ..status })
@@ -359,6 +379,9 @@ impl Privacy {
 
     /// Explains why this node cannot decrypt its peers' messages, if that is the case.
     pub(crate) fn missing_key(&self) -> Option<String> {
+        if !self.saw_unknown_key {
+            return None;
+        }
         let why = if self.keyring.is_left_out() {
             "the network has a new key, and this node was left out; ask a member for an invitation"
         } else if self.is_private() {
@@ -367,6 +390,6 @@ impl Privacy {
         } else {
             "this network is private, and this node has no key; ask a member for an invitation"
         };
-        self.saw_unknown_key.then(|| why.to_string())
+        Some(why.to_string())
     }
 }

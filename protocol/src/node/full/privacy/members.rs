@@ -179,7 +179,7 @@ impl Sponsors {
         if !self.approvers.contains(&host) {
             self.origins
                 .entry(player)
-                .and_modify(|it| it.is_self_invited |= is_new || it.is_unapproved);
+                .and_modify(|origin| origin.is_self_invited |= is_new || origin.is_unapproved);
             self.note_approval(host, player);
         } else if is_new {
             self.origins.entry(player).and_modify(|origin| origin.is_unapproved = true);
@@ -269,7 +269,7 @@ impl Roster {
     pub fn plan(&self, changes: &MemberChanges) -> BTreeMap<PeerId, Membership> {
         let Sponsors { untraced, origins, order, .. } = &self.sponsors;
         // An earlier release listed every account, so its list is no older than the newest of them.
-        let newest = || self.listed.iter().filter_map(|it| Some(origins.get(it)?.height)).max();
+        let newest = || self.listed.iter().filter_map(|peer| Some(origins.get(peer)?.height)).max();
         let mut planner = Planner {
             roster: self,
             changes,
@@ -293,14 +293,15 @@ impl Roster {
     pub(super) fn latecomers(&self) -> BTreeSet<PeerId> {
         let origins = &self.sponsors.origins;
         let doubtful = origins.iter().filter(|(peer, origin)| {
-            let redeemer = origins.get(&origin.sponsor).and_then(|it| it.forwarded_to);
+            let redeemer = origins.get(&origin.sponsor).and_then(|sponsor| sponsor.forwarded_to);
             origin.is_self_invited
-                || redeemer.is_some_and(|it| it != **peer) && !self.listed.contains(&origin.sponsor)
+                || redeemer.is_some_and(|redeemer| redeemer != **peer)
+                    && !self.listed.contains(&origin.sponsor)
         });
         let without =
-            doubtful.map(|(peer, _)| *peer).filter(|it| !self.listed.contains(it)).collect();
+            doubtful.map(|(peer, _)| *peer).filter(|peer| !self.listed.contains(peer)).collect();
         let mut plan = self.plan(&MemberChanges { without, ..MemberChanges::default() });
-        plan.retain(|_, it| matches!(it, Membership::InvitedBy(_)));
+        plan.retain(|_, membership| matches!(membership, Membership::InvitedBy(_)));
         plan.into_keys().collect()
     }
 
@@ -396,16 +397,16 @@ impl Planner<'_> {
         if let Some(holder) = self.holders.get(peer).or_else(|| self.holders.get(&origin.sponsor)) {
             return Membership::LinkedTo(*holder);
         }
-        let (inviter, invited_at) =
-            match sponsors.origins.get(&origin.sponsor).filter(|_| has_ticket) {
-                // Both the issuer and the redeemer hold a redeemed ticket's key.
-                Some(Origin { sponsor, forwarded_to: Some(holder), .. }) if holder != peer => {
-                    let issuer_stays = self.plan.get(sponsor).is_some_and(|it| it.is_member());
-                    (if issuer_stays { *holder } else { *sponsor }, origin.height)
-                }
-                Some(ticket) => (ticket.sponsor, ticket.height),
-                None => (origin.sponsor, origin.height),
-            };
+        let ticket = if has_ticket { sponsors.origins.get(&origin.sponsor) } else { None };
+        let (inviter, invited_at) = match ticket {
+            // Both the issuer and the redeemer hold a redeemed ticket's key.
+            Some(Origin { sponsor, forwarded_to: Some(holder), .. }) if holder != peer => {
+                let issuer_stays = self.plan.get(sponsor).is_some_and(|issuer| issuer.is_member());
+                (if issuer_stays { *holder } else { *sponsor }, origin.height)
+            }
+            Some(ticket) => (ticket.sponsor, ticket.height),
+            None => (origin.sponsor, origin.height),
+        };
         let of_inviter = self.plan.get(&inviter).copied().unwrap_or(Membership::Undecided);
         let source = if let Membership::LinkedTo(source) = of_inviter { source } else { inviter };
         let is_excluded = self.plan.get(&source) == Some(&Membership::Excluded);

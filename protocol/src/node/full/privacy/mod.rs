@@ -93,6 +93,7 @@ impl Node {
         };
         match unseal(self.privacy.keyring(), self.now, scope, message.clone()) {
             Unsealed::Open { message, key } => {
+                // Gossip does not prove membership, because anybody can forward it.
                 if gossip.is_none()
                     && key.is_some()
                     && let Some(peer) = self.privacy.promote(link)
@@ -140,9 +141,10 @@ impl Node {
     /// Both are sent the newest rotation, which only members can decrypt.
     fn on_outdated_key(&mut self, sealed: &Delivery, key: KeyId, plaintext: &[u8]) {
         let Delivery { link, ref message, gossip, .. } = *sealed;
+        // The peer may have been excluded, so it is a stranger until it uses the new key.
         if gossip.is_none() && self.privacy.is_member(link) {
             self.privacy.remove_link(link);
-            let address = self.mesh.peers().find(|it| it.link == link).map(|it| it.address);
+            let address = self.mesh.peers().find(|peer| peer.link == link).map(|peer| peer.address);
             if let Some(address) = address {
                 self.privacy.add_stranger(link, address);
                 self.admit(FromPeer::Down { link, peer: address.peer });
@@ -179,7 +181,9 @@ impl Node {
 
     fn repair_fork(&mut self) {
         if let Some((packet, attempt, keys)) = self.privacy.fork_repair(self.now) {
-            keys.into_iter().for_each(|key| self.broadcast_with_key(Some(key), &packet, attempt));
+            for key in keys {
+                self.broadcast_with_key(Some(key), &packet, attempt);
+            }
         }
     }
 
@@ -239,13 +243,17 @@ impl Node {
 
     /// Sends a member the newest rotation, which is encrypted for its recipients.
     pub(super) fn serve_rotation(&mut self, link: LinkId) {
-        let omitted = self.mesh.peer(link).filter(|peer| self.is_omitted(*peer));
-        if let Some(supplemented) = omitted.and_then(|it| self.privacy.keyring().newest_for(it)) {
+        if let Some(peer) = self.mesh.peer(link)
+            && self.is_omitted(peer)
+            && let Some(supplemented) = self.privacy.keyring().newest_for(peer)
+        {
             self.charge(link, SUPPLEMENT_COST);
             self.respond(link, &Packet::Rotation(supplemented));
         }
         // Also after a supplement, which earlier releases cannot read.
-        if let Some(newest) = self.privacy.keyring().newest().filter(|_| self.is_authorised(link)) {
+        if let Some(newest) = self.privacy.keyring().newest()
+            && self.is_authorised(link)
+        {
             self.respond(link, &Packet::Rotation(newest.clone()));
         }
     }
@@ -353,7 +361,7 @@ impl Node {
     }
 
     fn ends_from(&self, from: Epoch) -> List<Decided, ENDS> {
-        let ends = self.chain.state().ends().chain(self.consensus.ended().map(|it| &it.end));
+        let ends = self.chain.state().ends().chain(self.consensus.ended().map(|ended| &ended.end));
         page_of_ends(ends.filter(|end| end.block.header.epoch >= from), &self.hooks)
     }
 
@@ -386,7 +394,7 @@ impl Node {
         let stale = self.circuits.refresh(now, &self.mesh, &self.hooks);
         self.close_circuits(stale);
         let relays: Vec<LinkId> =
-            self.privacy.strangers().filter(|it| self.is_relay(*it)).collect();
+            self.privacy.strangers().filter(|link| self.is_relay(*link)).collect();
         self.sync_key(&relays);
         let validators: Vec<PeerId> = self.validator_peers().collect();
         loop {

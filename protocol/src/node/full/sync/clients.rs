@@ -27,7 +27,8 @@ const RETRY_WINDOW: Duration = Duration::from_secs(1);
 const REFUSAL_RATE: Rate = Rate { burst: 16, per_second: 12 };
 /// The rate of overload refusals on all links together, above which each has the higher cost.
 const TOTAL_REFUSAL_RATE: Rate = Rate { burst: 64, per_second: 48 };
-/// It leaves a link a burst of four, so that others cannot get it throttled at its first refusal.
+/// The cost of a refusal above that rate. It leaves a link a burst of four, so that others cannot
+/// get it throttled at its first refusal.
 const HIGH_REFUSAL_COST: u64 = 4;
 /// A final block makes room at all nodes at once. A node assumes that this many others fill it from
 /// their throttled links too.
@@ -87,7 +88,8 @@ impl LightClients {
     }
 
     pub(super) fn remove(&mut self, link: LinkId) {
-        for id in self.clients.remove(&link).into_iter().flat_map(|it| it.pending.into_keys()) {
+        let Some(client) = self.clients.remove(&link) else { return };
+        for id in client.pending.into_keys() {
             self.submitters.remove(&(id, link));
         }
     }
@@ -114,7 +116,9 @@ impl LightClients {
 
     /// Removes the queries that wait for the block at `height`.
     pub(super) fn take_deferred(&mut self, height: Height) -> Vec<(LinkId, Vec<Request>)> {
-        let waits = |it: &Client| it.deferred.first().is_some_and(|it| it.above.next() == height);
+        let waits = |client: &Client| {
+            client.deferred.first().is_some_and(|query| query.above.next() == height)
+        };
         let clients = self.clients.iter_mut().filter(|(_, client)| waits(client));
         clients.map(|(link, client)| (*link, core::mem::take(&mut client.deferred))).collect()
     }

@@ -62,11 +62,11 @@ impl Directory {
 
 impl Node {
     pub(crate) fn add_page_endpoint(&mut self, endpoint: Endpoint) {
-        let it = &mut self.sync.directory;
-        if it.own.len() < NODE_ENDPOINTS && !it.own.contains(&endpoint) {
-            it.own.push(endpoint);
-            it.has_own_news = true;
-            it.schedule_update(self.now);
+        let directory = &mut self.sync.directory;
+        if directory.own.len() < NODE_ENDPOINTS && !directory.own.contains(&endpoint) {
+            directory.own.push(endpoint);
+            directory.has_own_news = true;
+            directory.schedule_update(self.now);
             self.want_directory();
         }
     }
@@ -74,7 +74,9 @@ impl Node {
     /// Returns the page endpoints that a neighbour has listed for itself.
     pub(crate) fn page_endpoints_of(&self, peer: PeerId) -> impl Iterator<Item = &Endpoint> {
         let heard = self.sync.directory.heard.iter();
-        heard.filter(move |(link, _)| self.mesh.peer(**link) == Some(peer)).flat_map(|it| it.1)
+        heard
+            .filter(move |(link, _)| self.mesh.peer(**link) == Some(peer))
+            .flat_map(|(_, endpoints)| endpoints)
     }
 
     /// Requests a neighbour's page endpoints, if they are wanted.
@@ -110,25 +112,30 @@ impl Node {
     /// Stores the endpoints that a neighbour lists for itself.
     pub(super) fn on_directory(&mut self, link: LinkId, entries: Vec<(PeerId, Endpoint)>) {
         let sender = self.mesh.peer(link);
-        let own = entries.into_iter().filter(|it| Some(it.0) == sender && is_page_endpoint(&it.1));
-        let endpoints: Vec<Endpoint> = own.map(|it| it.1).take(NODE_ENDPOINTS).collect();
-        let it = &mut self.sync.directory;
-        if let Some(known) = it.heard.get_mut(&link).filter(|known| **known != endpoints) {
+        let own = entries
+            .into_iter()
+            .filter(|(peer, endpoint)| Some(*peer) == sender && is_page_endpoint(endpoint));
+        let endpoints: Vec<Endpoint> =
+            own.map(|(_, endpoint)| endpoint).take(NODE_ENDPOINTS).collect();
+        let directory = &mut self.sync.directory;
+        if let Some(known) = directory.heard.get_mut(&link)
+            && *known != endpoints
+        {
             *known = endpoints;
-            it.schedule_update(self.now);
+            directory.schedule_update(self.now);
         }
         self.charge_strictly(link, LIST_COST);
     }
 
     /// Sends the update that is due. Returns whether one was.
     pub(crate) fn update_directory(&mut self) -> bool {
-        let (now, it) = (self.now, &mut self.sync.directory);
-        if it.due.take_if(|due| *due <= now).is_none() {
+        let (now, directory) = (self.now, &mut self.sync.directory);
+        if directory.due.take_if(|due| *due <= now).is_none() {
             return false;
         }
-        it.not_before = now + UPDATE_INTERVAL;
-        let has_own_news = core::mem::take(&mut it.has_own_news);
-        for link in it.readers.clone() {
+        directory.not_before = now + UPDATE_INTERVAL;
+        let has_own_news = core::mem::take(&mut directory.has_own_news);
+        for link in directory.readers.clone() {
             if has_own_news || self.sync.is_light_link(link) {
                 self.send_directory(link);
             }
@@ -138,16 +145,18 @@ impl Node {
 
     /// Sends this node's endpoints and, to a light node, its neighbours', validators first.
     fn send_directory(&mut self, link: LinkId) {
-        let it = &self.sync.directory;
+        let directory = &self.sync.directory;
         let mut nodes = Vec::new();
         if self.sync.is_light_link(link) {
-            let heard = it.heard.iter().filter(|it| !it.1.is_empty());
+            let heard = directory.heard.iter().filter(|(_, endpoints)| !endpoints.is_empty());
             let heard = heard.filter(|(link, _)| !self.sync.is_light_link(**link));
             nodes.extend(heard.filter_map(|(link, known)| Some((self.mesh.peer(*link)?, known))));
             nodes.sort_by_key(|(peer, _)| self.consensus.validators().index(peer).is_none());
         }
-        let nodes = [(self.signer.peer(), &it.own)].into_iter().chain(nodes);
-        let entries = nodes.flat_map(|(peer, all)| all.iter().map(move |one| (peer, one.clone())));
+        let nodes = [(self.signer.peer(), &directory.own)].into_iter().chain(nodes);
+        let entries = nodes.flat_map(|(peer, endpoints)| {
+            endpoints.iter().map(move |endpoint| (peer, endpoint.clone()))
+        });
         let entries = List::new(entries.take(DIRECTORY_ENTRIES).collect()).expect("it is capped");
         self.send(link, Lane::Sync, true, PushMessage::Directory(entries).encode());
     }

@@ -30,7 +30,9 @@ impl Node {
 
     /// Like [`probe_capability`](Self::probe_capability), while an event is being handled.
     pub(crate) fn peer_supports(&mut self, link: LinkId, name: &str) -> Option<bool> {
-        self.peer_at(link).filter(|_| !self.privacy.is_stranger(link))?;
+        if self.peer_at(link).is_none() || self.privacy.is_stranger(link) {
+            return None;
+        }
         let known = self.sync.capabilities.entry(link).or_default();
         let result = known.has(name);
         if known.take_probe(self.now) {

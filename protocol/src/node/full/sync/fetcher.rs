@@ -47,7 +47,8 @@ struct Progress {
     /// When to request offers again, and how many times they have been requested.
     request_at: Time,
     attempts: u32,
-    /// The same for requests to the remaining links while the download has sources.
+    /// When to ask the remaining links while the download has sources, and how often that interval
+    /// has doubled.
     refresh_at: Time,
     refreshes: u32,
 }
@@ -111,8 +112,9 @@ impl Fetcher {
     /// height, so this runs for every event and must not depend on the number of links.
     pub(super) fn is_request_due(&self, now: Time) -> bool {
         let Progress { request_at, refresh_at, .. } = self.progress;
-        let due = |it: &Download| if it.has_sources() { refresh_at } else { request_at };
-        self.download.as_ref().is_some_and(|download| due(download) <= now)
+        let Some(download) = &self.download else { return false };
+        let due = if download.has_sources() { refresh_at } else { request_at };
+        due <= now
     }
 
     /// Selects the links to request offers from. Among many, only peers that claim to be far enough
@@ -138,7 +140,7 @@ impl Fetcher {
         }
         progress.refresh_at = now + self.config.patience * (2 << progress.refreshes);
         links.retain(|link| !download.is_source(*link));
-        progress.verified.retain(|it| download.is_offered(it.header.hash()));
+        progress.verified.retain(|offer| download.is_offered(offer.header.hash()));
         progress.deferred.clear();
         progress.requested = links.iter().copied().collect();
         links
@@ -167,7 +169,8 @@ impl Fetcher {
     /// Returns the last epoch whose validators are known, and the deferred offers up to it.
     pub(super) fn take_verifiable(&mut self, current: Epoch) -> (Epoch, Vec<(LinkId, Certified)>) {
         let epoch = self.last_closing().map_or(current, |closing| closing.epoch);
-        let offers = self.progress.deferred.extract_if(.., |(_, it)| it.header.epoch <= epoch);
+        let offers =
+            self.progress.deferred.extract_if(.., |(_, offer)| offer.header.epoch <= epoch);
         (epoch, offers.collect())
     }
 
@@ -205,10 +208,12 @@ impl Fetcher {
         link: LinkId,
         header: &Header,
     ) -> bool {
-        now < self.progress.started + DISTRUST_TIMEOUT
-            && self.closing_before(header.epoch).is_some_and(|closing| {
-                consensus.distrusts_later(link, &self.validators_after(closing).0, header.view)
-            })
+        if now >= self.progress.started + DISTRUST_TIMEOUT {
+            return false;
+        }
+        let Some(closing) = self.closing_before(header.epoch) else { return false };
+        let (validators, _) = self.validators_after(closing);
+        consensus.distrusts_later(link, &validators, header.view)
     }
 
     /// Verifies an offer from an epoch with known validators. Returns it if it is worth
@@ -228,7 +233,7 @@ impl Fetcher {
             None => consensus.is_final(&certified),
         };
         // A quorum signs closing blocks too, but no chain continues from one.
-        let mut all_ends = ends.iter().chain(consensus.ended().map(|it| &it.end));
+        let mut all_ends = ends.iter().chain(consensus.ended().map(|ended| &ended.end));
         let previous = all_ends.find(|end| end.block.header.epoch.0 + 1 == header.epoch.0);
         if is_closing_header(&header, previous) || !is_known && !is_final() {
             return Err(Fault::BadCertificate);
@@ -253,12 +258,12 @@ impl Fetcher {
     pub(super) fn finish(&mut self, block: BlockHash) -> Option<(Certified, Vec<Decided>)> {
         self.download = None;
         let Progress { verified, ends, .. } = core::mem::take(&mut self.progress);
-        Some((verified.into_iter().find(|it| it.header.hash() == block)?, ends))
+        Some((verified.into_iter().find(|offer| offer.header.hash() == block)?, ends))
     }
 
     /// The verified end that names the validators of `epoch`, if that is a later one.
     fn closing_before(&self, epoch: Epoch) -> Option<Closing> {
-        self.progress.ends.iter().filter_map(Decided::as_end).find(|it| it.epoch == epoch)
+        self.progress.ends.iter().filter_map(Decided::as_end).find(|closing| closing.epoch == epoch)
     }
 
     fn last_closing(&self) -> Option<Closing> {

@@ -76,8 +76,8 @@ impl Node {
                 continue;
             }
             self.charge(link, LOAD_COST);
-            self.charge_bytes(link, decided.map_or(0, |it| it.block.body.len()));
-            if decided.is_some_and(|it| page.add(it)) && height < self.header().height {
+            self.charge_bytes(link, decided.map_or(0, |decided| decided.block.body.len()));
+            if decided.is_some_and(|decided| page.add(decided)) && height < self.header().height {
                 self.load_next(link, page);
             } else {
                 self.send_leaves(link, page);

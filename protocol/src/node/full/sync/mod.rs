@@ -41,7 +41,7 @@ use directory::Directory;
 use fetcher::Fetcher;
 use proofs::ProofCache;
 pub use snapshots::SnapshotConfig;
-use snapshots::{Snapshots, records};
+use snapshots::{PartLookup, Snapshots, records};
 use subscribers::Subscribers;
 use writer::{Slice, SnapshotWriter};
 
@@ -271,8 +271,9 @@ impl Node {
 
     pub(super) fn serve_snapshot(&mut self, link: LinkId) {
         // A release without epochs would treat a later epoch's signatures as forged.
-        let is_readable = |it: &&Certified| self.epochs.is_supported_by(link, it.header.epoch);
-        if let Some(certified) = self.sync.snapshots.offer().filter(is_readable) {
+        if let Some(certified) = self.sync.snapshots.offer()
+            && self.epochs.is_supported_by(link, certified.header.epoch)
+        {
             self.respond(link, &Packet::Snapshot(certified.clone()));
         }
     }
@@ -288,11 +289,14 @@ impl Node {
             Some(Probe::Capabilities) => return self.list_capabilities(link),
             None => {}
         }
-        let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
-        let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
-        if !packet.is_some_and(|packet| self.respond(link, &packet)) {
+        let PartLookup { part, refusal, searched_bytes } =
+            self.sync.snapshots.part(self.now, link, block, id);
+        let is_sent = part.is_some_and(|part| {
+            self.respond(link, &Packet::Part { block, answer: PartAnswer::Part(part) })
+        });
+        if !is_sent {
             self.unicast(link, &Packet::Part { block, answer: refusal });
-            self.charge_bytes(link, searched);
+            self.charge_bytes(link, searched_bytes);
         }
     }
 
@@ -324,7 +328,9 @@ impl Node {
     /// Handles the offers that can now be verified, and requests more ends if others remain.
     fn retry_deferred_offers(&mut self, link: LinkId) {
         let (epoch, offers) = self.sync.fetcher.take_verifiable(self.consensus.epoch());
-        offers.into_iter().for_each(|(link, certified)| self.accept_offer(link, certified));
+        for (source, certified) in offers {
+            self.accept_offer(source, certified);
+        }
         if self.sync.fetcher.has_deferred() {
             self.unicast(link, &Packet::AskEnds(epoch));
         }
@@ -398,7 +404,8 @@ impl Node {
         }
         // An epoch that ends during the download discards the ends. Without them, this node would
         // hold the state of one epoch with the validators of another, so it downloads again.
-        let begins_epoch = |end: &Decided| end.as_end().is_some_and(|it| it.epoch == epoch);
+        let begins_epoch =
+            |end: &Decided| end.as_end().is_some_and(|closing| closing.epoch == epoch);
         if epoch != self.consensus.epoch() && !ends.iter().any(begins_epoch) {
             return;
         }

@@ -42,12 +42,19 @@ pub(super) struct ProofCache {
     transactions: InclusionProver,
     /// The newest header and its hash, if it has a finalization.
     tip: Option<(Header, BlockHash)>,
-    /// Encoded proofs for the newest block, and their size. Cleared when it is full.
-    pieces: (BTreeMap<Piece, Option<Bytes>>, usize),
+    proofs: EncodedProofs,
     /// The subscribed tables' timers after the newest block.
     timers: BTreeMap<TableId, Timers>,
     receipts: Receipts,
     hooks: Hooks,
+}
+
+/// The encoded proofs for the newest block. Cleared when it is full.
+#[derive(Clone, Debug, Default)]
+struct EncodedProofs {
+    encoded: BTreeMap<ProofKey, Option<Bytes>>,
+    /// Their total size.
+    bytes: usize,
 }
 
 /// The receipts that were requested, for no particular player.
@@ -74,7 +81,7 @@ pub(super) enum Known {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Piece {
+enum ProofKey {
     HeaderChain(Height),
     Entry(StateKey, Known),
 }
@@ -83,8 +90,8 @@ impl ProofCache {
     pub(super) fn new(founders: Vec<PeerId>, hooks: Hooks) -> Self {
         let rolls = Rolls::new(List::new(founders).expect("the genesis has the same limit"));
         let rolls = rolls.with_hooks(hooks.clone());
-        let (headers, transactions, tip, pieces, timers, receipts) = Default::default();
-        Self { rolls, headers, transactions, tip, pieces, timers, receipts, hooks }
+        let (headers, transactions, tip, proofs, timers, receipts) = Default::default();
+        Self { rolls, headers, transactions, tip, proofs, timers, receipts, hooks }
     }
 
     /// Records a final block's header, rolls and transactions. `state` is the state after it.
@@ -106,7 +113,7 @@ impl ProofCache {
     pub(super) fn set_tip(&mut self, header: &Header, finalization: Option<&Finalization>) {
         self.headers.note(header, finalization);
         self.tip = finalization.map(|finalization| (*header, finalization.block));
-        (self.pieces, self.timers) = Default::default();
+        (self.proofs, self.timers) = Default::default();
     }
 
     pub(super) const fn rolls(&self) -> &Rolls {
@@ -133,7 +140,9 @@ impl ProofCache {
 
     /// Returns [`headers_above`](Self::headers_above), encoded.
     pub(super) fn encoded_header_chain(&mut self, height: Height) -> Option<Bytes> {
-        self.cached(Piece::HeaderChain(height), |it| Some(encode_exact(&it.headers_above(height)?)))
+        self.cached(ProofKey::HeaderChain(height), |cache| {
+            Some(encode_exact(&cache.headers_above(height)?))
+        })
     }
 
     /// Returns the encoded [`EntryProof`] of a key in the newest state; `None` if it is too large.
@@ -146,7 +155,7 @@ impl ProofCache {
         if known == Known::State {
             return Some(encode_exact(&EntryProof::SameState));
         }
-        self.cached(Piece::Entry(*key, known), |_| {
+        self.cached(ProofKey::Entry(*key, known), |_| {
             Some(encode_exact(&match prove_entry(state, key, true) {
                 Found::Entry(_, proof) if known == Known::Entry => EntryProof::SameEntry(proof),
                 Found::Entry(entry, proof) => EntryProof::Entry(entry, proof),
@@ -158,18 +167,18 @@ impl ProofCache {
 
     fn cached(
         &mut self,
-        piece: Piece,
+        key: ProofKey,
         build: impl FnOnce(&Self) -> Option<Bytes>,
     ) -> Option<Bytes> {
-        if let Some(known) = self.pieces.0.get(&piece) {
+        if let Some(known) = self.proofs.encoded.get(&key) {
             return known.clone();
         }
-        if self.hooks.exceeds(self.pieces.1, PROOF_CACHE_BYTES) {
-            self.pieces = Default::default();
+        if self.hooks.exceeds(self.proofs.bytes, PROOF_CACHE_BYTES) {
+            self.proofs = EncodedProofs::default();
         }
         let built = build(self);
-        self.pieces.1 += size_of::<Piece>() + built.as_ref().map_or(0, Bytes::len);
-        self.pieces.0.insert(piece, built.clone());
+        self.proofs.bytes += size_of::<ProofKey>() + built.as_ref().map_or(0, Bytes::len);
+        self.proofs.encoded.insert(key, built.clone());
         built
     }
 

@@ -157,12 +157,13 @@ impl Node {
                 "the journal's snapshot of height {height} does not match its block"
             ))
         })?;
-        if recovered.checkpoint.take().is_some_and(|it| it.hash() != header.hash()) {
+        if recovered.checkpoint.take().is_some_and(|checkpoint| checkpoint.hash() != header.hash())
+        {
             return Err(no_snapshot());
         }
         if header.height > self.chain.finalized().1.height {
-            recovered.blocks.retain(|it| it.block.header.height > header.height);
-            recovered.bytes = recovered.blocks.iter().map(|it| it.block.body.len()).sum();
+            recovered.blocks.retain(|decided| decided.block.header.height > header.height);
+            recovered.bytes = recovered.blocks.iter().map(|decided| decided.block.body.len()).sum();
             self.chain.adopt(header.hash(), slot(header), state.clone());
             // If no block follows, light nodes would get no proof until the next one.
             let finalization = certified.descendants.is_empty().then_some(&certified.finalization);

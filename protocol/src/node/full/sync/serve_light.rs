@@ -103,7 +103,9 @@ impl Node {
             if let Some(decided) = decided {
                 self.send_header(link, decided);
             }
-            queries.into_iter().for_each(|query| self.serve_query(link, query));
+            for query in queries {
+                self.serve_query(link, query);
+            }
         }
     }
 
@@ -198,12 +200,14 @@ impl Node {
             }
             return;
         }
+        // The nonce is used. If this transaction used it, the light node is asking for the proof.
         if let Some(account) = account {
             let next = Nonce(account.nonce.0.saturating_add(1));
             let used = RejectReason::Rejected(Rejection::NonceUsed { next });
             let proof = self.sync.proofs.prove_final(&signed);
             self.charge(link, if proof.is_some() { REPEAT_COST } else { SUBMISSION_COST });
-            return self.react(link, id, proof.unwrap_or(SubmitStatus::Refused(Reason::of(&used))));
+            let status = proof.unwrap_or(SubmitStatus::Refused(Reason::of(&used)));
+            return self.send_status(link, id, status);
         }
         if is_known && self.sync.clients.has_room(link, &id) {
             self.charge(link, REPEAT_COST);
@@ -248,7 +252,7 @@ impl Node {
     pub(crate) fn report_final_to_clients(&mut self, id: &TransactionId) {
         for (link, signed) in self.sync.clients.resolve(id) {
             if let Some(proof) = self.sync.proofs.prove_final(&signed) {
-                self.react(link, *id, proof);
+                self.send_status(link, *id, proof);
             }
         }
     }
@@ -266,14 +270,14 @@ impl Node {
 
     fn accept_submission(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
         self.sync.clients.track(link, id, signed);
-        self.react(link, id, SubmitStatus::Taken);
+        self.send_status(link, id, SubmitStatus::Taken);
     }
 
     fn refuse_submission(&mut self, link: LinkId, id: TransactionId, reject_reason: &RejectReason) {
-        self.react(link, id, SubmitStatus::Refused(Reason::of(reject_reason)));
+        self.send_status(link, id, SubmitStatus::Refused(Reason::of(reject_reason)));
     }
 
-    fn react(&mut self, link: LinkId, id: TransactionId, status: SubmitStatus) {
+    fn send_status(&mut self, link: LinkId, id: TransactionId, status: SubmitStatus) {
         self.unicast(link, &Packet::Reaction { id, reaction: status });
     }
 }

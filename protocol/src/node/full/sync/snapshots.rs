@@ -86,6 +86,15 @@ struct Served {
     read_at: Option<Time>,
 }
 
+/// The result of looking up a part for a peer.
+pub(super) struct PartLookup {
+    pub(super) part: Option<Part>,
+    /// The response if the part is missing or too large.
+    pub(super) refusal: PartAnswer,
+    /// The number of bytes to charge for the search in that case.
+    pub(super) searched_bytes: usize,
+}
+
 /// A snapshot whose block is not proved final yet.
 #[derive(Clone, Debug)]
 struct Forming {
@@ -194,7 +203,8 @@ impl Snapshots {
 
     /// Takes the forming snapshot if it is complete.
     pub(super) fn take_complete(&mut self) -> Option<(Certified, State)> {
-        let is_complete = |it: &mut Forming| it.state.is_some() && it.finalization.is_some();
+        let is_complete =
+            |forming: &mut Forming| forming.state.is_some() && forming.finalization.is_some();
         let forming = self.forming.take_if(is_complete)?;
         let certified = Certified {
             header: forming.header,
@@ -227,7 +237,7 @@ impl Snapshots {
     /// Serves the reserve if no other snapshot gets a peer past a block that the journal lacks. A
     /// restored or pruned journal can begin at any height.
     pub(super) fn on_missing_block(&mut self, height: Height) {
-        let covers = |it: &Served| it.certified.header.height >= height;
+        let covers = |served: &Served| served.certified.header.height >= height;
         if !self.served.back().is_some_and(covers) && self.reserve.as_ref().is_some_and(covers) {
             self.serve_reserve();
         }
@@ -250,10 +260,12 @@ impl Snapshots {
     fn evict(&mut self) {
         loop {
             let older = self.served.len().saturating_sub(ALWAYS_SERVED);
-            let victim = (0..older).min_by_key(|at| self.served[*at].read_at);
-            let is_obsolete =
-                |at: &usize| older > MAX_DOWNLOADED || self.served[*at].read_at.is_none();
-            let Some(victim) = victim.filter(is_obsolete) else { return };
+            let Some(victim) = (0..older).min_by_key(|index| self.served[*index].read_at) else {
+                return;
+            };
+            if older <= MAX_DOWNLOADED && self.served[victim].read_at.is_some() {
+                return;
+            }
             self.served.remove(victim);
         }
     }
@@ -263,27 +275,30 @@ impl Snapshots {
         self.served.back().map(|served| &served.certified)
     }
 
-    /// Looks up a part for a peer. Also returns the response for a part that is missing or too
-    /// large, and the number of bytes to charge for the search in that case.
+    /// Looks up a part for a peer.
     pub(super) fn part(
         &mut self,
         now: Time,
         link: LinkId,
         block: BlockHash,
         id: PartId,
-    ) -> (Option<Part>, PartAnswer, usize) {
+    ) -> PartLookup {
         let reads_slices = self.reads_slices(link);
-        let served = self.served.iter_mut().find(|it| it.certified.header.hash() == block);
+        let served = self.served.iter_mut().find(|served| served.certified.header.hash() == block);
         let Some(Served { state, read_at, .. }) = served else {
-            return (None, PartAnswer::Gone, 0);
+            return PartLookup { part: None, refusal: PartAnswer::Gone, searched_bytes: 0 };
         };
         *read_at = Some(now);
         if id.halves().is_some() {
-            (state.subtree(id, PART_BYTES), PartAnswer::Split(id), PART_BYTES)
+            let part = state.subtree(id, PART_BYTES);
+            PartLookup { part, refusal: PartAnswer::Split(id), searched_bytes: PART_BYTES }
         } else if reads_slices {
-            (state.subtree(id, PART_BYTES).or_else(|| state.slice(id)), PartAnswer::Gone, 0)
+            let part = state.subtree(id, PART_BYTES).or_else(|| state.slice(id));
+            PartLookup { part, refusal: PartAnswer::Gone, searched_bytes: 0 }
         } else {
-            (state.subtree(id, WHOLE_BUCKET_BYTES), PartAnswer::Gone, WHOLE_BUCKET_BYTES)
+            // This peer cannot read slices, so it needs the whole bucket in one packet.
+            let part = state.subtree(id, WHOLE_BUCKET_BYTES);
+            PartLookup { part, refusal: PartAnswer::Gone, searched_bytes: WHOLE_BUCKET_BYTES }
         }
     }
 }

@@ -84,7 +84,10 @@ impl Subscribers {
         rolls: &Rolls,
     ) -> usize {
         let Subscription { id, above, keys, table, from } = subscription;
-        let pause = self.all.remove(&link).map(|it| it.not_before).or(self.pauses.remove(&link));
+        // The pause outlasts the subscription, so subscribing again cannot evade the rate limit.
+        let replaced = self.all.remove(&link).map(|subscriber| subscriber.not_before);
+        let unsubscribed = self.pauses.remove(&link);
+        let pause = replaced.or(unsubscribed);
         let not_before = pause.map_or(now, |until| until.max(now));
         if keys.is_empty() && table.is_none() {
             self.pauses.insert(link, not_before);
@@ -112,7 +115,9 @@ impl Subscribers {
     pub(super) fn remove(&mut self, link: LinkId) {
         self.all.remove(&link);
         self.pauses.remove(&link);
-        self.due.take_if(|_| self.all.is_empty());
+        if self.all.is_empty() {
+            self.due = None;
+        }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -121,12 +126,17 @@ impl Subscribers {
 
     /// Whether a link has subscribed to this table's rolls.
     pub(super) fn follows(&self, link: LinkId, table: TableId) -> bool {
-        self.all.get(&link).and_then(|it| it.rolls).is_some_and(|(of, _)| of == table)
+        self.all
+            .get(&link)
+            .and_then(|subscriber| subscriber.rolls)
+            .is_some_and(|(followed, _)| followed == table)
     }
 
     /// Records the height that a subscriber has reported in a query.
     pub(super) fn note_height(&mut self, link: LinkId, height: Height) {
-        self.all.entry(link).and_modify(|it| it.height = it.height.max(height));
+        if let Some(subscriber) = self.all.get_mut(&link) {
+            subscriber.height = subscriber.height.max(height);
+        }
     }
 
     pub(super) fn note_block(&mut self) {
@@ -153,21 +163,32 @@ impl Subscribers {
         if core::mem::take(&mut self.has_new_block)
             && let Some((header, state)) = tip
         {
-            // No change can advance a push that is already due as early as it may be.
-            for it in self.all.values_mut().filter(|it| it.due > now.max(it.not_before)) {
-                let timers = proofs.timers(it.rolls.map(|(table, _)| table), header, state);
-                let due = it.due_for_changes(now, (header, state), timers, proofs.rolls());
-                it.due = due.map_or(it.due, |due| due.max(it.not_before).min(it.due));
+            for subscriber in self.all.values_mut() {
+                // No change can advance a push that is already due as early as it may be.
+                if subscriber.due <= now.max(subscriber.not_before) {
+                    continue;
+                }
+                let timers = proofs.timers(subscriber.rolls.map(|(table, _)| table), header, state);
+                if let Some(due) =
+                    subscriber.due_for_changes(now, (header, state), timers, proofs.rolls())
+                {
+                    subscriber.due = due.max(subscriber.not_before).min(subscriber.due);
+                }
             }
         }
-        self.due = self.all.values().map(|it| it.due).filter(|due| *due > now).min();
-        self.all.iter().filter(|(_, it)| it.due <= now).map(|(link, _)| *link).collect()
+        self.due =
+            self.all.values().map(|subscriber| subscriber.due).filter(|due| *due > now).min();
+        self.all
+            .iter()
+            .filter(|(_, subscriber)| subscriber.due <= now)
+            .map(|(link, _)| *link)
+            .collect()
     }
 
     /// Sets the time of a link's next push.
     pub(super) fn postpone(&mut self, link: LinkId, until: Time) {
-        if let Some(it) = self.all.get_mut(&link) {
-            it.due = until;
+        if let Some(subscriber) = self.all.get_mut(&link) {
+            subscriber.due = until;
             self.due = Some(self.due.map_or(until, |due| due.min(until)));
         }
     }
@@ -182,14 +203,18 @@ impl Subscribers {
         (header, state): (&Header, &State),
         proofs: &mut ProofCache,
     ) -> Option<Bytes> {
-        let it = self.all.get_mut(&link)?;
-        let Some(message) = it.push(needs_headers, (header, state), proofs) else {
+        let subscriber = self.all.get_mut(&link)?;
+        let Some(message) = subscriber.push(needs_headers, (header, state), proofs) else {
             self.remove(link);
             return None;
         };
         let pause = Duration::from_micros(message.len() as u64 * MICROS_PER_BYTE);
-        (it.pushed_at, it.not_before) = (now, now + pause.max(MIN_INTERVAL));
-        let due = if it.has_backlog(proofs.rolls()) { it.not_before } else { now + HEARTBEAT };
+        (subscriber.pushed_at, subscriber.not_before) = (now, now + pause.max(MIN_INTERVAL));
+        let due = if subscriber.has_backlog(proofs.rolls()) {
+            subscriber.not_before
+        } else {
+            now + HEARTBEAT
+        };
         self.postpone(link, due);
         Some(message)
     }
@@ -205,9 +230,10 @@ impl Subscriber {
         timers: Timers,
         rolls: &Rolls,
     ) -> Option<Time> {
-        let Some(sent) = self.sent.as_ref().filter(|_| !self.has_backlog(rolls)) else {
+        let Some(sent) = &self.sent else { return Some(now) };
+        if self.has_backlog(rolls) {
             return Some(now);
-        };
+        }
         let mut has_changed = timers != sent.timers;
         if header.commitments.state != sent.root {
             for (key, leaf) in self.keys.iter().zip(&sent.leaves) {
