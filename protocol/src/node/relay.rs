@@ -302,8 +302,9 @@ impl Relay {
     /// a relay cannot tell members from strangers that never respond.
     fn introduce(&mut self, link: LinkId) {
         self.newcomers.insert(link);
-        let members = self.mesh.peers().filter(|it| self.mesh.has_role(it.link, CircuitRole::End));
-        let mut members: Vec<PeerId> = members.map(|it| it.address.peer).collect();
+        let members =
+            self.mesh.peers().filter(|peer| self.mesh.has_role(peer.link, CircuitRole::End));
+        let mut members: Vec<PeerId> = members.map(|peer| peer.address.peer).collect();
         while members.len() > INTRODUCED_MEMBERS {
             members.swap_remove(self.rng.below(members.len() as u64) as usize);
         }

@@ -71,9 +71,11 @@ pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
     let body = chain.fill(&compact.outline)?;
     let CompactProposal { header, justification, vote } = compact.headline;
     let block = Block { header, body, justification };
-    let is_intact = block.is_intact_by(chain.hooks());
-    let proposal = || Message::Proposal(Proposal { block, vote });
-    is_intact.then(|| Packet::of_agreement(epoch, Agreement::Consensus(proposal())))
+    if !block.is_intact_by(chain.hooks()) {
+        return None;
+    }
+    let proposal = Message::Proposal(Proposal { block, vote });
+    Some(Packet::of_agreement(epoch, Agreement::Consensus(proposal)))
 }
 
 /// Strips the tag and epoch from an encoded [`Packet::InEpoch`]; `None` for other packets.

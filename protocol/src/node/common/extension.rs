@@ -129,7 +129,7 @@ pub(crate) struct PeerCapabilities {
 impl PeerCapabilities {
     /// Whether the peer has a capability; `None` until it has responded.
     pub(crate) fn has(&self, name: &str) -> Option<bool> {
-        self.names.as_ref().map(|names| names.iter().any(|it| **it == *name))
+        self.names.as_ref().map(|names| names.iter().any(|listed| **listed == *name))
     }
 
     pub(crate) fn is_probe_due(&self, now: Time) -> bool {

@@ -49,8 +49,11 @@ impl Introduction {
     /// If a relay names a member in `message`, encodes the request for it to forward there.
     pub fn relayed_request(&self, message: &[u8]) -> Option<Bytes> {
         let Ok(Packet::Relayed { peer, message }) = Packet::decode(message) else { return None };
-        let request = || Packet::Relayed { peer, message: self.seal(&Packet::AskGenesis, peer) };
-        message.is_empty().then(|| request().encode())
+        // A relay names a member with an empty message. Any other is a member's response.
+        if !message.is_empty() {
+            return None;
+        }
+        Some(Packet::Relayed { peer, message: self.seal(&Packet::AskGenesis, peer) }.encode())
     }
 
     /// Encodes the response.

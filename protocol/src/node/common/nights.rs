@@ -28,12 +28,12 @@ use crate::wire::{Hash, List};
 /// The minimum interval between requests about one night on one link. A throttled peer drops
 /// messages, so they are repeated.
 const ASK_INTERVAL: Duration = Duration::from_secs(10);
-/// The most games that are followed for the driver, and for peers. The oldest gives way.
+/// The maximum number of games followed for the driver, and for peers. The oldest is evicted.
 const MAX_GAMES: usize = 8;
 /// The time for which a game that is followed for peers cannot give way. Each new one is asked about
 /// on every link, so two nodes could otherwise displace each other's games for ever.
 const MIN_RELAY_TIME: Duration = Duration::from_secs(60);
-/// The most games about which one link gets changes.
+/// The maximum number of games about which one link gets changes.
 const MAX_WATCHED: usize = 2 * MAX_GAMES;
 const MAX_LISTED: usize = 16_384;
 
@@ -325,8 +325,8 @@ impl Nights {
         }
         let Some(merged) = self.archive.get(night) else { return Ok(()) };
         for (id, link) in &self.links {
-            let has_it = from == Some(*id) && merged == dossier;
-            if link.watched.contains(&night.host) && !has_it {
+            let is_source = from == Some(*id) && merged == dossier;
+            if link.watched.contains(&night.host) && !is_source {
                 self.outbox.push((*id, NightMessage::Update(Box::new(merged.clone()))));
             }
         }

@@ -52,7 +52,7 @@ const fn probe(signal: Probe) -> Packet {
 
 /// The probe that a [`Packet::AskPart`] with these fields carries, if any.
 pub(crate) fn probe_in(block: BlockHash, part: PartId) -> Option<Probe> {
-    Probe::of_block(block).filter(|_| part == PartId::ROOT)
+    if part == PartId::ROOT { Probe::of_block(block) } else { None }
 }
 
 /// One message between two nodes.
@@ -364,7 +364,7 @@ impl Packet {
 const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
     use Lane::{Control, Sync, Votes};
     let traits = match message {
-        Message::Proposal(it) => proposal(&it.vote, epoch),
+        Message::Proposal(proposed) => proposal(&proposed.vote, epoch),
         Message::Vote(vote) => {
             let series = match vote.statement {
                 Statement::Notarize { .. } | Statement::Nullify { .. } => views(epoch),
@@ -372,11 +372,11 @@ const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
             };
             gossip(Votes).until(series, vote.view())
         }
-        Message::Gathered(Aggregate { quorum: Quorum::Notarization(it), .. }) => {
-            gossip(Votes).until(views(epoch), it.view)
+        Message::Gathered(Aggregate { quorum: Quorum::Notarization(notarization), .. }) => {
+            gossip(Votes).until(views(epoch), notarization.view)
         }
-        Message::Gathered(Aggregate { quorum: Quorum::Finalization(it), .. }) => {
-            gossip(Votes).until(final_views(epoch), it.view)
+        Message::Gathered(Aggregate { quorum: Quorum::Finalization(finalization), .. }) => {
+            gossip(Votes).until(final_views(epoch), finalization.view)
         }
         Message::Certificate(certificate) => direct(Votes).until(views(epoch), certificate.view()),
         Message::Inquiry(_) | Message::Testimony(_) => gossip(Votes).costs(1),

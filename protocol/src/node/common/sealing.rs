@@ -94,7 +94,7 @@ pub(crate) fn replay_epochs<'a>(
     }
     let context = keyring.context();
     let missed = ends.into_iter().filter(|end| end.block.header.epoch >= context.epoch);
-    for closing in missed.filter_map(Decided::as_end).filter(|it| it.epoch < current) {
+    for closing in missed.filter_map(Decided::as_end).filter(|closing| closing.epoch < current) {
         let faults = ValidatorSet::new(closing.validators.to_vec(), &context).faults();
         keyring.enter_epoch(closing.epoch, closing.validators.into_vec(), faults);
     }

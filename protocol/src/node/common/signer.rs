@@ -76,9 +76,10 @@ impl Signer {
     /// Signs the no-op of [`withdrawal`](Self::withdrawal).
     pub(crate) fn no_op_for(&self, pending: &VerifiedTransaction) -> Option<VerifiedTransaction> {
         let original = pending.transaction();
-        (original.sender.peer == self.peer() && !original.does_nothing()).then(|| {
-            let operation = Operation::Transfer { to: self.address, amount: Chips(1) };
-            Transaction { operation, ..original.clone() }.sign(&self.keypair, self.network)
-        })
+        if original.sender.peer != self.peer() || original.does_nothing() {
+            return None;
+        }
+        let operation = Operation::Transfer { to: self.address, amount: Chips(1) };
+        Some(Transaction { operation, ..original.clone() }.sign(&self.keypair, self.network))
     }
 }

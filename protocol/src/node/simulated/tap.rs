@@ -103,7 +103,8 @@ impl Tap {
     ) -> Option<Message> {
         let content = Content::decode(bytes)?;
         let inner = if let Content::Packet(Packet::Relayed { peer, message }) = &content {
-            let inner = self.open(gossip, message, from, *peer).filter(|it| it.sealed.is_some());
+            let inner =
+                self.open(gossip, message, from, *peer).filter(|inner| inner.sealed.is_some());
             inner.map(|inner| Message { circuit: Some(*peer), ..inner })
         } else if let Content::Packet(Packet::Sealed { lane, .. }) = content
             && let Unsealed::Open { message, .. } | Unsealed::Late { message, .. } =

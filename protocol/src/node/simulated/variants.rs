@@ -34,7 +34,9 @@ pub(in crate::node) fn count_notice(notice: &Notice, coverage: &Coverage) {
 
 /// Counts why a key generation record of a neighbour was refused, if it was.
 pub(in crate::node) fn count_record(outcome: &Result<(), RecordPoolError>, coverage: &Coverage) {
-    outcome.as_ref().err().into_iter().for_each(|why| why.count(coverage));
+    if let Err(error) = outcome {
+        error.count(coverage);
+    }
 }
 
 /// Lists the variants of enums, each with the field that holds another such enum. The matches are

@@ -18,13 +18,13 @@ const RELAYED_NIGHTS: usize = 2;
 #[derive(Clone, Debug)]
 pub(super) struct Archive {
     own: PeerId,
-    games: BTreeMap<PeerId, Shelf>,
+    games: BTreeMap<PeerId, GameRecords>,
     version: u64,
 }
 
 /// The dossiers of one game, each with its encoded size.
 #[derive(Clone, Debug, Default)]
-struct Shelf {
+struct GameRecords {
     is_kept: bool,
     nights: BTreeMap<BlockTime, (Dossier, usize)>,
     bytes: usize,
@@ -41,12 +41,12 @@ impl Archive {
 
     /// Lists a game's nights, oldest first.
     pub(super) fn nights_of(&self, host: PeerId) -> impl DoubleEndedIterator<Item = BlockTime> {
-        self.games.get(&host).into_iter().flat_map(|shelf| shelf.nights.keys().copied())
+        self.games.get(&host).into_iter().flat_map(|game| game.nights.keys().copied())
     }
 
     pub(super) fn kept(&self) -> impl Iterator<Item = &Dossier> {
-        let shelves = self.games.values().filter(|shelf| shelf.is_kept);
-        shelves.flat_map(|shelf| shelf.nights.values()).map(|(dossier, _)| dossier)
+        let games = self.games.values().filter(|game| game.is_kept);
+        games.flat_map(|game| game.nights.values()).map(|(dossier, _)| dossier)
     }
 
     pub(super) const fn version(&self) -> u64 {
@@ -55,15 +55,15 @@ impl Archive {
 
     /// Keeps all nights of a game from now on.
     pub(super) fn keep(&mut self, host: PeerId) {
-        let shelf = self.games.entry(host).or_default();
-        if !core::mem::replace(&mut shelf.is_kept, true) && !shelf.nights.is_empty() {
+        let game = self.games.entry(host).or_default();
+        if !core::mem::replace(&mut game.is_kept, true) && !game.nights.is_empty() {
             self.version += 1;
         }
     }
 
     /// Drops a game that is no longer followed, unless it has nights to keep.
     pub(super) fn release(&mut self, host: PeerId) {
-        if self.games.get(&host).is_some_and(|shelf| !shelf.is_kept || shelf.nights.is_empty()) {
+        if self.games.get(&host).is_some_and(|game| !game.is_kept || game.nights.is_empty()) {
             self.games.remove(&host);
         }
     }
@@ -71,8 +71,8 @@ impl Archive {
     /// Adds a verified dossier. Returns whether it was news.
     pub(super) fn merge(&mut self, dossier: &Dossier) -> bool {
         let NightId { host, started } = dossier.night();
-        let shelf = self.games.entry(host).or_default();
-        let merged = match shelf.nights.get(&started) {
+        let game = self.games.entry(host).or_default();
+        let merged = match game.nights.get(&started) {
             None => dossier.normalised(),
             Some((held, _)) => {
                 let mut held = held.clone();
@@ -83,32 +83,32 @@ impl Archive {
             }
         };
         let bytes = merged.encode().len();
-        let replaced = shelf.nights.insert(started, (merged, bytes));
-        shelf.bytes = shelf.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
-        if shelf.is_kept {
+        let replaced = game.nights.insert(started, (merged, bytes));
+        game.bytes = game.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
+        if game.is_kept {
             self.version += 1;
             self.make_room();
-        } else if shelf.nights.len() > RELAYED_NIGHTS {
-            shelf.drop_oldest();
+        } else if game.nights.len() > RELAYED_NIGHTS {
+            game.drop_oldest();
         }
         true
     }
 
     fn make_room(&mut self) {
         loop {
-            let kept = self.games.iter_mut().filter(|(_, shelf)| shelf.is_kept && shelf.bytes > 0);
+            let kept = self.games.iter_mut().filter(|(_, game)| game.is_kept && game.bytes > 0);
             let mut total = 0;
-            let kept = kept.inspect(|(_, shelf)| total += shelf.bytes);
-            let largest = kept.max_by_key(|(host, shelf)| (**host != self.own, shelf.bytes));
+            let kept = kept.inspect(|(_, game)| total += game.bytes);
+            let largest = kept.max_by_key(|(host, game)| (**host != self.own, game.bytes));
             match largest {
-                Some((_, shelf)) if total > MAX_BYTES => shelf.drop_oldest(),
+                Some((_, game)) if total > MAX_BYTES => game.drop_oldest(),
                 Some(_) | None => return,
             }
         }
     }
 }
 
-impl Shelf {
+impl GameRecords {
     fn drop_oldest(&mut self) {
         self.bytes -= self.nights.pop_first().map_or(0, |(_, (_, bytes))| bytes);
     }

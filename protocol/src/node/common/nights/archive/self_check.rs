@@ -10,21 +10,21 @@ const RELAYED_NIGHTS: usize = 2;
 impl Archive {
     pub(crate) fn self_check(&self, is_followed: impl Fn(&PeerId) -> bool) -> Checked {
         let mut kept_bytes = 0;
-        for (host, shelf) in &self.games {
-            for (started, (dossier, _)) in &shelf.nights {
+        for (host, game) in &self.games {
+            for (started, (dossier, _)) in &game.nights {
                 let night = NightId { host: *host, started: *started };
                 ensure!(dossier.night() == night, "a dossier is filed under another night");
             }
-            let sizes = || shelf.nights.values().map(|(_, bytes)| *bytes);
-            counted("bytes of a game's records", shelf.bytes, sizes().sum())?;
-            if shelf.is_kept {
+            let sizes = || game.nights.values().map(|(_, bytes)| *bytes);
+            counted("bytes of a game's records", game.bytes, sizes().sum())?;
+            if game.is_kept {
                 // The nights that were held for peers count only from the next change on.
                 kept_bytes += sizes().rev().skip(RELAYED_NIGHTS).sum::<usize>();
             } else {
                 ensure!(is_followed(host), "records outlive the peers' interest in their game");
                 at_most(
                     "nights of a game that only peers follow",
-                    shelf.nights.len(),
+                    game.nights.len(),
                     RELAYED_NIGHTS,
                 )?;
             }
