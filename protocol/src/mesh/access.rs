@@ -89,16 +89,18 @@ impl FromStr for Pattern {
             _ => return Err(PatternError),
         };
         let is_hex = |byte: u8| byte == b'*' || matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-        let fits = match of {
+        let has_valid_characters = match of {
             Of::Peer => rest.bytes().all(is_hex),
             Of::Address => true,
         };
-        let is_sound = fits && !rest.is_empty() && rest.len() <= PATTERN_BYTES;
+        if !has_valid_characters || rest.is_empty() || rest.len() > PATTERN_BYTES {
+            return Err(PatternError);
+        }
         let matcher: fn(&str, &[u8]) -> bool = match of {
             Of::Peer => |pattern, key| glob(pattern.as_bytes(), key),
             Of::Address => address_pattern::matches_host,
         };
-        is_sound.then(|| Self { of, text: rest.to_string(), matcher }).ok_or(PatternError)
+        Ok(Self { of, text: rest.to_string(), matcher })
     }
 }
 

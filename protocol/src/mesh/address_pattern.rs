@@ -99,9 +99,10 @@ pub(super) fn glob(pattern: &[u8], text: &[u8]) -> bool {
                 here += 1;
             }
             Some(_) | None => {
-                let Some((of, from)) = star else { return false };
-                star = Some((of, from + 1));
-                (at, here) = (of + 1, from + 1);
+                // Backtrack: the last star takes one more byte.
+                let Some((star_at, star_end)) = star else { return false };
+                star = Some((star_at, star_end + 1));
+                (at, here) = (star_at + 1, star_end + 1);
             }
         }
     }

@@ -33,15 +33,15 @@ impl Mesh {
             return self.outputs.push_back(Output::Close { link, reason: CloseReason::Banned });
         }
         let is_inbound = direction == Direction::Inbound;
-        let one_too_many = is_inbound && !self.dials.take(now, &host, 1);
-        if one_too_many || !self.has_room(now) {
+        let exceeds_dial_rate = is_inbound && !self.dials.take(now, &host, 1);
+        if exceeds_dial_rate || !self.has_room(now) {
             return self.outputs.push_back(Output::Close { link, reason: CloseReason::Full });
         }
-        let least = match kind {
+        let min_mtu = match kind {
             LinkKind::Stream => LinkKind::MIN_STREAM_MTU,
             LinkKind::Datagram => LinkKind::MIN_DATAGRAM_MTU,
         };
-        if mtu < least {
+        if mtu < min_mtu {
             let reason = CloseReason::Fault(Fault::TooLarge);
             return self.outputs.push_back(Output::Close { link, reason });
         }
@@ -83,9 +83,11 @@ impl Mesh {
         let mut waiting: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
         for (&link, known) in self.links.iter() {
             if known.peer().is_none() && known.direction == Direction::Inbound {
-                let oldest = (known.since(), link);
-                let of_host = waiting.entry(Host::of(&known.endpoint)).or_insert((0, oldest));
-                *of_host = (of_host.0 + 1, of_host.1.min(oldest));
+                let handshake = (known.since(), link);
+                let (count, oldest) =
+                    waiting.entry(Host::of(&known.endpoint)).or_insert((0, handshake));
+                *count += 1;
+                *oldest = handshake.min(*oldest);
             }
         }
         let crowded = waiting.into_values().filter(|(count, _)| *count > 1);
@@ -103,6 +105,7 @@ impl Mesh {
         }
         let Some(known) = self.links.get_mut(&link) else { return };
         known.admit(now, address, self.admissions);
+        // Nobody depends on a light node, and a radio link has only the silence timeout.
         let acknowledges = !self.is_client && !known.is_radio();
         if acknowledges {
             known.liveness.start_acknowledging();
@@ -127,7 +130,9 @@ impl Mesh {
     /// Notes that `link`'s peer is alive, and closes duplicate links to it that are now
     /// unnecessary.
     pub(super) fn heard(&mut self, now: Time, link: LinkId) {
-        let Some(peer) = self.links.get_mut(&link).and_then(|it| it.peer_mut()) else { return };
+        let Some(peer) = self.links.get_mut(&link).and_then(|known| known.peer_mut()) else {
+            return;
+        };
         peer.heard = self.admissions;
         let peer = peer.address.peer;
         // With as many peers as links there are no duplicates.
@@ -158,6 +163,7 @@ impl Mesh {
                     Direction::Outbound => own,
                 };
                 let is_iroh = known.endpoint.transport == Endpoint::IROH;
+                // The lowest rank is the best link, and both ends must agree on it.
                 let rank = (known.has_datagrams(), is_iroh, initiator, Reverse(there.admission));
                 Some((rank, link, known.direction, there))
             })
@@ -169,6 +175,7 @@ impl Mesh {
             if there.admission < alive {
                 duplicates.push(link);
             }
+            // Only a better link's responder closes worse ones: it is the last to see it come up.
             match direction {
                 Direction::Inbound => alive = alive.max(there.heard),
                 Direction::Outbound => {}
@@ -226,7 +233,7 @@ impl Mesh {
             let is_shared = self.is_shared(now, link, &host);
             self.reputation.blame(now, culprit, &host, is_shared, fault)
         };
-        if let Some(culprit) = culprit.filter(|it| self.reputation.has_record(now, *it))
+        if let Some(culprit) = culprit.filter(|peer| self.reputation.has_record(now, *peer))
             && !self.clients.contains(&link)
         {
             self.announcing.freeze(now, culprit, true, self.neighbour_count());
@@ -256,7 +263,8 @@ impl Mesh {
 
     /// Whether another peer without faults is linked from the same address.
     fn is_shared(&self, now: Time, link: LinkId, host: &Host) -> bool {
-        let culprit = self.links.get(&link).and_then(|it| it.peer()).map(|peer| peer.address.peer);
+        let culprit =
+            self.links.get(&link).and_then(|known| known.peer()).map(|peer| peer.address.peer);
         self.links_of(host).filter_map(|(_, known)| known.peer()).any(|there| {
             let peer = there.address.peer;
             Some(peer) != culprit && self.reputation.points(now, peer) == 0

@@ -62,15 +62,15 @@ impl Air {
     /// each copy. Returns whether any was handed over.
     pub(crate) fn hand_over(&mut self, mut fate: impl FnMut() -> Vec<Duration>) -> bool {
         let before = self.handed;
-        for (side, it) in self.sides.iter_mut().enumerate() {
+        for (side, datagrams) in self.sides.iter_mut().enumerate() {
             while self.handed[side] < DRIVER {
-                if it.is_ready()
+                if datagrams.is_ready()
                     && let Some(frame) = self.waiting[side].pop_front()
                 {
-                    it.send(&frame);
+                    datagrams.send(&frame);
                 }
-                let Some(datagram) = it.next(self.now) else { break };
-                assert!(datagram.len() <= self.mtu && it.under_way() <= MAX_WINDOW);
+                let Some(datagram) = datagrams.next(self.now) else { break };
+                assert!(datagram.len() <= self.mtu && datagrams.under_way() <= MAX_WINDOW);
                 self.handed[side] += 1;
                 for delay in fate() {
                     self.count += 1;
@@ -109,7 +109,9 @@ impl Air {
     /// Advances time and delivers the datagrams that are due.
     pub(crate) fn pass(&mut self, span: Duration) {
         self.now = self.now + span;
-        while let Some(entry) = self.flying.first_entry().filter(|it| it.key().0 <= self.now) {
+        while let Some(entry) = self.flying.first_entry()
+            && entry.key().0 <= self.now
+        {
             let (side, datagram) = entry.remove();
             self.arrive(side, &datagram);
         }
@@ -117,8 +119,8 @@ impl Air {
 
     /// A datagram arrives at a side.
     pub(crate) fn arrive(&mut self, side: usize, datagram: &Bytes) {
-        let it = &mut self.sides[side];
-        let Ok(frames) = it.receive(self.now, datagram) else {
+        let datagrams = &mut self.sides[side];
+        let Ok(frames) = datagrams.receive(self.now, datagram) else {
             assert!(self.is_disturbed, "nobody sends more than a frame");
             self.is_broken = true;
             return;
@@ -129,7 +131,7 @@ impl Air {
             assert!(self.is_disturbed || expected == Some(&frame), "whole, once and in order");
             self.arrived[side] += 1;
         }
-        assert_eq!(it.self_check(self.handed[side]), Ok(()));
+        assert_eq!(datagrams.self_check(self.handed[side]), Ok(()));
     }
 
     /// Whether everything has arrived.

@@ -29,8 +29,8 @@ pub(crate) struct Authors {
 
 #[derive(Clone, Debug)]
 struct Author {
-    /// The replay window of sequence numbers.
-    come: Window,
+    /// The sequence numbers that have arrived recently.
+    replay_window: Window,
     budget: Bucket,
     /// The link that last delivered a new message of theirs.
     route: Option<LinkId>,
@@ -49,7 +49,8 @@ impl Authors {
 
     /// Whether a message with this number is new; `false` if it is too old to tell.
     pub(crate) fn awaits(&self, peer: PeerId, number: u64) -> bool {
-        number != u64::MAX && self.authors.get(&peer).is_none_or(|it| it.come.awaits(number))
+        number != u64::MAX
+            && self.authors.get(&peer).is_none_or(|author| author.replay_window.awaits(number))
     }
 
     /// Whether the author has `cost` tokens left.
@@ -62,20 +63,20 @@ impl Authors {
 
     /// Records a new verified message with this number.
     pub(crate) fn came(&mut self, now: Time, peer: PeerId, link: LinkId, number: u64, cost: u64) {
-        let author = self.at(now, peer);
-        author.come.record(number);
+        let author = self.get_or_insert(now, peer);
+        author.replay_window.record(number);
         author.budget.take(now, cost);
         (author.route, author.heard) = (Some(link), now);
     }
 
     /// Charges for an unnumbered message; returns whether it is within the rate limit.
     pub(crate) fn spend(&mut self, now: Time, peer: PeerId, cost: u64) -> bool {
-        self.at(now, peer).budget.take(now, cost)
+        self.get_or_insert(now, peer).budget.take(now, cost)
     }
 
     /// Records the link that was first to deliver an unnumbered message.
     pub(crate) fn heard(&mut self, now: Time, peer: PeerId, link: LinkId) {
-        let author = self.at(now, peer);
+        let author = self.get_or_insert(now, peer);
         (author.route, author.heard) = (Some(link), now);
     }
 
@@ -86,13 +87,13 @@ impl Authors {
         }
     }
 
-    fn at(&mut self, now: Time, peer: PeerId) -> &mut Author {
+    fn get_or_insert(&mut self, now: Time, peer: PeerId) -> &mut Author {
         if self.authors.len() >= AUTHORS && !self.authors.contains_key(&peer) {
             self.evict(now);
         }
         let budget = self.budget;
         self.authors.entry(peer).or_insert_with(|| Author {
-            come: Window::default(),
+            replay_window: Window::default(),
             budget: Bucket::new(now, budget),
             route: None,
             heard: now,
@@ -102,8 +103,10 @@ impl Authors {
     /// Evicts the least recently heard of the authors that have the most tokens left.
     fn evict(&mut self, now: Time) {
         let most = self.authors.values().map(|author| author.budget.left(now)).max();
-        let fullest = self.authors.iter().filter(|(_, it)| Some(it.budget.left(now)) == most);
-        let mut victims: Vec<_> = fullest.map(|(peer, it)| (it.heard, Reverse(*peer))).collect();
+        let fullest =
+            self.authors.iter().filter(|(_, author)| Some(author.budget.left(now)) == most);
+        let mut victims: Vec<_> =
+            fullest.map(|(peer, author)| (author.heard, Reverse(*peer))).collect();
         victims.sort();
         for (_, Reverse(peer)) in victims.into_iter().take(EVICTED) {
             self.authors.remove(&peer);

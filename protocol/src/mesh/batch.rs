@@ -93,7 +93,10 @@ impl LinkBatching {
 
     /// Batches the responses to a light node's transactions, which use the control lane.
     pub(super) fn serve_client(&mut self) {
-        self.lane = self.lane.and(Some(Lane::Control));
+        // A datagram link has no batches.
+        if self.lane.is_some() {
+            self.lane = Some(Lane::Control);
+        }
     }
 
     pub(super) const fn is_holding(&self) -> bool {
@@ -116,7 +119,10 @@ impl LinkBatching {
         let mut packets = Vec::with_capacity(BATCHED);
         packets.push(first);
         while packets.len() < BATCHED && bytes < BATCH_BYTES && self.is_next_batched(lanes) {
-            packets.extend(lanes.pop().inspect(|packet| bytes += packet.len()));
+            if let Some(packet) = lanes.pop() {
+                bytes += packet.len();
+                packets.push(packet);
+            }
         }
         Some(Packet::Batch(List::new(packets).expect("the count is capped")).encode())
     }
@@ -166,12 +172,15 @@ impl Mesh {
     /// Sends all held messages if they are due.
     pub(super) fn release_due(&mut self, now: Time) {
         if self.batching.due.take_if(|due| *due <= now).is_some() {
-            mem::take(&mut self.batching.holding).into_iter().for_each(|it| self.release(now, it));
+            for link in mem::take(&mut self.batching.holding) {
+                self.release(now, link);
+            }
         }
     }
 
     fn release(&mut self, now: Time, link: LinkId) {
-        if self.links.get_mut(&link).is_some_and(|it| mem::take(&mut it.batching.held) > 0) {
+        let Some(known) = self.links.get_mut(&link) else { return };
+        if mem::take(&mut known.batching.held) > 0 {
             self.flush(now, link);
         }
     }

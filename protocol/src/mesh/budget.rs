@@ -201,8 +201,10 @@ impl Meter {
         self.used = self.used_at(now).saturating_add(amount.saturating_mul(MICROS));
         self.updated = now;
         let excess = self.used.saturating_sub(self.rate.burst.saturating_mul(MICROS));
-        let refill = || Duration::from_micros(excess.div_ceil(self.rate.per_second.max(1)));
-        (excess > 0).then(|| now + refill())
+        if excess == 0 {
+            return None;
+        }
+        Some(now + Duration::from_micros(excess.div_ceil(self.rate.per_second.max(1))))
     }
 
     pub(super) const fn is_exceeded(&self, now: Time) -> bool {

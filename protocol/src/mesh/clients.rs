@@ -36,7 +36,7 @@ impl Mesh {
             self.close(now, victim, CloseReason::Full);
         }
         let has_room = self.clients.len() < self.client_limit;
-        if let Some(known) = self.links.get_mut(&link).filter(|_| has_room) {
+        if has_room && let Some(known) = self.links.get_mut(&link) {
             known.limit_lanes(self.config.lane_bytes / LANE_DIVISOR);
             known.batching.serve_client();
             self.clients.insert(link);
@@ -53,12 +53,14 @@ impl Mesh {
     fn displaced_by(&self, newcomer: &Host) -> Option<LinkId> {
         let mut hosts: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
         for (&link, known) in self.links.iter().filter(|(link, _)| self.clients.contains(link)) {
-            let newest = (known.since(), link);
-            let of_host = hosts.entry(Host::of(&known.endpoint)).or_insert((0, newest));
-            *of_host = (of_host.0 + 1, of_host.1.max(newest));
+            let client = (known.since(), link);
+            let (count, newest) = hosts.entry(Host::of(&known.endpoint)).or_insert((0, client));
+            *count += 1;
+            *newest = client.max(*newest);
         }
         let own = hosts.get(newcomer).map_or(0, |(count, _)| *count);
         let (count, (_, victim)) = hosts.into_values().max()?;
+        // One address loses a link and the other gains one, so the gap shrinks by two.
         (count >= own + 2).then_some(victim)
     }
 

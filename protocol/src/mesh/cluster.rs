@@ -236,7 +236,7 @@ impl MeshCluster {
             }
             Output::Deliver { link, message, gossip: Some(attempt), .. } => {
                 let is_relay = self.meshes[node].circuit_role == Some(CircuitRole::Relay);
-                let author = author_of(message).filter(|_| !is_relay);
+                let author = if is_relay { None } else { author_of(message) };
                 let message = message.clone();
                 let (attempt, from) = (*attempt, Some(*link));
                 let (lane, serial) = (Lane::Votes, None);

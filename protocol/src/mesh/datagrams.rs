@@ -142,7 +142,7 @@ impl Datagrams {
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held_bytes(&self) -> usize {
         let waiting = self.waiting.iter().map(|(_, piece)| piece.len());
-        let under_way = self.under_way.iter().map(|it| it.piece.len());
+        let under_way = self.under_way.iter().map(|datagram| datagram.piece.len());
         let early = self.early.values().map(|(_, piece)| piece.len());
         waiting.chain(under_way).chain(early).sum::<usize>() + self.frame.len()
     }
@@ -160,25 +160,26 @@ impl Datagrams {
     /// Notes that the driver has sent its oldest datagram.
     pub(super) fn sent(&mut self, now: Time) {
         if let Some(Some(number)) = self.handed.pop_front()
-            && let Some(it) = self.under_way.iter_mut().find(|it| it.number == number)
+            && let Some(datagram) =
+                self.under_way.iter_mut().find(|datagram| datagram.number == number)
         {
-            it.left = Some(now);
+            datagram.left = Some(now);
         }
     }
 
     /// The next datagram to send now, if there is one.
     pub(super) fn next(&mut self, now: Time) -> Option<Bytes> {
         if let Some((index, is_overtaken)) = self.lost(now) {
-            let it = &mut self.under_way[index];
+            let lost = &mut self.under_way[index];
             // Datagrams that were sent together count as one timeout.
-            if !is_overtaken && it.times > self.timeouts {
-                self.timeouts = it.times;
+            if !is_overtaken && lost.times > self.timeouts {
+                self.timeouts = lost.times;
                 self.window = (self.window / 2).max(LEAST_WINDOW);
             }
             self.departures += 1;
-            (it.left, it.order) = (None, self.departures);
-            it.times += 1;
-            let (kind, number, piece) = (it.kind, it.number, it.piece.clone());
+            (lost.left, lost.order) = (None, self.departures);
+            lost.times += 1;
+            let (kind, number, piece) = (lost.kind, lost.number, lost.piece.clone());
             return Some(self.datagram(kind, number, &piece));
         }
         if self.has_room()
@@ -189,8 +190,8 @@ impl Datagrams {
             let datagram = self.datagram(kind, number, &piece);
             self.departures += 1;
             let (left, order) = (None, self.departures);
-            let it = UnderWay { number, kind, piece, left, times: 1, order, has_come: false };
-            self.under_way.push_back(it);
+            let entry = UnderWay { number, kind, piece, left, times: 1, order, has_come: false };
+            self.under_way.push_back(entry);
             return Some(datagram);
         }
         if self.acknowledge_at.is_some_and(|at| at <= now) {
@@ -203,7 +204,7 @@ impl Datagrams {
     fn has_room(&self) -> bool {
         let round_trip = self.min_round_trip.unwrap_or_default();
         let scaled = self.window as u128 * round_trip.as_millis() / SCALE_ABOVE.as_millis();
-        let bytes = || self.under_way.iter().map(|it| it.piece.len()).sum::<usize>();
+        let bytes = || self.under_way.iter().map(|datagram| datagram.piece.len()).sum::<usize>();
         let count = self.under_way.len();
         count < self.window
             || count < scaled.min(MAX_WINDOW as u128) as usize && bytes() < SCALED_BYTES
@@ -211,9 +212,10 @@ impl Datagrams {
 
     /// When to call [`next`](Self::next) again.
     pub(super) fn deadline(&self) -> Option<Time> {
-        let again = self.under_way.iter().filter(|it| !it.has_come);
-        let again = again.filter_map(|it| Some(it.left? + self.timeout(it.times)));
-        again.chain(self.acknowledge_at).min()
+        let unacknowledged = self.under_way.iter().filter(|datagram| !datagram.has_come);
+        let timeouts = unacknowledged
+            .filter_map(|datagram| Some(datagram.left? + self.timeout(datagram.times)));
+        timeouts.chain(self.acknowledge_at).min()
     }
 
     /// Handles a received datagram and returns the frames that it completes. Malformed datagrams
@@ -242,6 +244,7 @@ impl Datagrams {
     ) -> Result<Vec<Bytes>, Fault> {
         let ahead = usize::from(number.wrapping_sub(self.expected));
         self.unacknowledged = self.unacknowledged.saturating_add(1);
+        // A gap or a duplicate suggests a loss, so the sender must hear of it without delay.
         let at_once = ahead != 0 || self.unacknowledged >= 2;
         let at = if at_once { now } else { now + ACKNOWLEDGE };
         self.acknowledge_at = Some(self.acknowledge_at.map_or(at, |before| before.min(at)));
@@ -266,7 +269,8 @@ impl Datagrams {
     /// Handles an acknowledgement of all datagrams before `all`, and of those after it with a set
     /// bit.
     fn acknowledged(&mut self, now: Time, all: u16, bits: u16) {
-        let first = self.under_way.front().map_or(self.next, |it| it.number);
+        let first = self.under_way.front().map_or(self.next, |datagram| datagram.number);
+        // An acknowledgement outside the window is outdated, or of datagrams that were never sent.
         if all.wrapping_sub(first) > self.next.wrapping_sub(first) {
             return;
         }
@@ -302,17 +306,20 @@ impl Datagrams {
             self.round_trip = Some(smooth);
             self.min_round_trip = Some(self.min_round_trip.map_or(sample, |min| min.min(sample)));
         }
-        while self.under_way.front().is_some_and(|it| it.has_come) {
+        while self.under_way.front().is_some_and(|datagram| datagram.has_come) {
             self.under_way.pop_front();
         }
     }
 
     /// A lost datagram to retransmit now, and whether later ones overtook it.
     fn lost(&self, now: Time) -> Option<(usize, bool)> {
-        self.under_way.iter().enumerate().find_map(|(index, it)| {
-            let left = it.left.filter(|_| !it.has_come)?;
-            let overtaken = self.latest >= it.order + REORDERED;
-            let is_lost = overtaken || left + self.timeout(it.times) <= now;
+        self.under_way.iter().enumerate().find_map(|(index, datagram)| {
+            if datagram.has_come {
+                return None;
+            }
+            let left = datagram.left?;
+            let overtaken = self.latest >= datagram.order + REORDERED;
+            let is_lost = overtaken || left + self.timeout(datagram.times) <= now;
             is_lost.then_some((index, overtaken))
         })
     }
@@ -323,7 +330,8 @@ impl Datagrams {
             // A round trip can be measured only if the timeout is longer.
             return MAX_TIMEOUT;
         }
-        let once = self.round_trip.map_or(FIRST_TIMEOUT, |it| it * 2 + 2 * ACKNOWLEDGE);
+        let once =
+            self.round_trip.map_or(FIRST_TIMEOUT, |round_trip| round_trip * 2 + 2 * ACKNOWLEDGE);
         let once = once.max(MIN_TIMEOUT);
         let doublings = times.saturating_sub(1).max(self.timeouts).min(MOST_DOUBLINGS);
         once.saturating_mul(1 << doublings).min(MAX_TIMEOUT)

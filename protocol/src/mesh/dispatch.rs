@@ -80,6 +80,7 @@ impl Mesh {
                     |_| Hint::of(bytes),
                     |peers| Neighbourhood::of(peers.iter().copied()),
                 );
+                // The link is muted, and its peer will not repeat the list when it is unmuted.
                 if self.plumtree.neighbourhood_at(link).is_none() {
                     return self.park_neighbours(link, hears);
                 }
@@ -115,7 +116,9 @@ impl Mesh {
 
     /// Includes a link in broadcasts again, with the last neighbour list of its peer.
     pub(super) fn unmute(&mut self, now: Time, link: LinkId) {
-        let Some(peer) = self.links.get_mut(&link).and_then(|it| it.peer_mut()) else { return };
+        let Some(peer) = self.links.get_mut(&link).and_then(|known| known.peer_mut()) else {
+            return;
+        };
         let Some(hears) = peer.parked_neighbours.take() else { return };
         let peer = peer.address.peer;
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra: false });
@@ -123,7 +126,7 @@ impl Mesh {
     }
 
     fn park_neighbours(&mut self, link: LinkId, hears: Neighbourhood) {
-        if let Some(peer) = self.links.get_mut(&link).and_then(|it| it.peer_mut()) {
+        if let Some(peer) = self.links.get_mut(&link).and_then(|known| known.peer_mut()) {
             peer.parked_neighbours = Some(hears);
         }
     }
@@ -140,7 +143,7 @@ impl Mesh {
         while let Some(output) = self.plumtree.poll() {
             match output {
                 broadcast::Output::Deliver { link, attempt, body } => {
-                    let Some(peer) = self.links.get(&link).and_then(|it| it.peer()) else {
+                    let Some(peer) = self.links.get(&link).and_then(|known| known.peer()) else {
                         continue;
                     };
                     let (peer, gossip) = (peer.address.peer, Some(attempt));
@@ -201,7 +204,9 @@ impl Mesh {
         ids: &[MessageId],
         packet: impl Fn(List<MessageId, { packet::IDS }>) -> Packet,
     ) {
-        let Some(per_packet) = self.links.get(&link).map(|it| it.ids_per_packet()) else { return };
+        let Some(per_packet) = self.links.get(&link).map(|known| known.ids_per_packet()) else {
+            return;
+        };
         for some in ids.chunks(per_packet) {
             let traffic = Traffic::Gossip { ids: some.len() };
             let some = List::new(some.to_vec()).expect("a chunk fits in a packet");

@@ -157,8 +157,9 @@ impl Lanes {
             match lane {
                 Lane::Control => return Err(Overflow),
                 Lane::Votes | Lane::Transactions | Lane::Sync | Lane::Talk => {
-                    let victim = queue.pop().and_then(|victim| victim.id);
-                    victim.map(|id| self.broadcasts.remove(&id));
+                    if let Some(id) = queue.pop().and_then(|victim| victim.id) {
+                        self.broadcasts.remove(&id);
+                    }
                 }
             }
         }
@@ -193,8 +194,10 @@ impl Lanes {
                 if needed {
                     return Some((lane, front.packet.len()));
                 }
-                let idle = queue.pop().and_then(|idle| idle.id);
-                idle.map(|id| self.broadcasts.remove(&id));
+                // Withdrawn and obsolete broadcasts are only marked until they reach the front.
+                if let Some(id) = queue.pop().and_then(|unneeded| unneeded.id) {
+                    self.broadcasts.remove(&id);
+                }
             }
         }
         self.lanes = None;
@@ -213,7 +216,10 @@ impl Lanes {
         let message = self.lanes.as_mut()?[lane.index()].pop()?;
         let overtakes = lane < Lane::Sync && self.has_queued(Lane::Sync);
         self.overtakes = if overtakes { self.overtakes + 1 } else { 0 };
-        message.id.map(|id| self.broadcasts.remove(&id));
+        if let Some(id) = message.id {
+            self.broadcasts.remove(&id);
+        }
+        // An emptied map would keep its root node allocated.
         if self.broadcasts.is_empty() {
             self.broadcasts = BTreeMap::new();
         }
@@ -238,7 +244,9 @@ impl Lanes {
 
     /// Drops messages of `series` before `below`.
     pub(super) fn pass(&mut self, series: u8, below: u64) {
-        for message in self.lanes.iter().flat_map(|it| it.iter()).flat_map(|it| &it.messages) {
+        for message in
+            self.lanes.iter().flat_map(|lanes| lanes.iter()).flat_map(|queue| &queue.messages)
+        {
             if message.serial.is_some_and(|serial| serial.is_before(series, below))
                 && let Some(id) = message.id
                 && let Some(needed) = self.broadcasts.get_mut(&id)

@@ -27,7 +27,7 @@ use crate::wire::signal::LinkSignal;
 const ACKNOWLEDGE: Duration = Duration::from_secs(1);
 /// How much earlier a node with many links may send one.
 const ACKNOWLEDGE_SLACK: Duration = Duration::from_millis(250);
-/// The same for a ping, as a divisor of its interval.
+/// Such a node may send a ping early by its interval divided by this.
 const PING_SLACK_DIVISOR: u32 = 15;
 /// The time after which an answer is overdue, in addition to two round trips.
 const ANSWER: Duration = Duration::from_millis(3_500);
@@ -144,7 +144,9 @@ impl Mesh {
 
     /// Runs a link's expired acknowledgement timers.
     pub(super) fn check_liveness(&mut self, now: Time, link: LinkId) {
-        while let Some(expiry) = self.links.get_mut(&link).and_then(|it| it.liveness.expire(now)) {
+        while let Some(known) = self.links.get_mut(&link)
+            && let Some(expiry) = known.liveness.expire(now)
+        {
             match expiry {
                 Expiry::Acknowledge => self.acknowledge_if_idle(now, link),
                 Expiry::Stalled => self.stalled(now, link),

@@ -106,9 +106,9 @@ impl Neighbourhoods {
             self.without.clear();
         }
         self.without.entry(author).or_insert_with(|| {
-            let needs = |hears: &Neighbourhood| author.is_none_or(|it| !hears.contains(it));
-            let reason = self.links.iter().filter(|(hears, _)| needs(hears));
-            let mut links: Vec<LinkId> = reason.flat_map(|(_, links)| links).copied().collect();
+            let needs = |hears: &Neighbourhood| author.is_none_or(|author| !hears.contains(author));
+            let groups = self.links.iter().filter(|(hears, _)| needs(hears));
+            let mut links: Vec<LinkId> = groups.flat_map(|(_, links)| links).copied().collect();
             links.sort_unstable();
             links
         })
@@ -131,8 +131,8 @@ pub(super) struct Announcement {
 
 impl Announcement {
     pub(super) fn of(peers: impl Iterator<Item = PeerId>, role: Option<CircuitRole>) -> Self {
-        let word = role.map(Shorthand::of_role);
-        let peers: BTreeSet<Shorthand> = peers.map(Shorthand::of).chain(word).collect();
+        let role = role.map(Shorthand::of_role);
+        let peers: BTreeSet<Shorthand> = peers.map(Shorthand::of).chain(role).collect();
         Self { peers: peers.into_iter().collect(), packets: BTreeMap::new() }
     }
 
@@ -173,7 +173,7 @@ const NEIGHBOURS_AN_INTERVAL: usize = 8;
 const MANY_NEIGHBOURS: usize = 128;
 /// The maximum delay, in intervals. Until then, peers do not relay to cover for a lost link.
 const MOST_INTERVALS: usize = 100;
-/// The same, if the lost link is a validator's.
+/// The maximum delay, in intervals, if the lost link is a validator's.
 const MOST_URGENT_INTERVALS: u32 = 16;
 const MOST_FROZEN: usize = 64;
 

@@ -76,8 +76,8 @@ impl Pacer {
 impl Mesh {
     /// Resumes sending on a link if its pause has ended.
     pub(super) fn resume(&mut self, now: Time, link: LinkId) {
-        let pacer = self.links.get_mut(&link).map(|known| &mut known.pacer);
-        if pacer.and_then(|it| it.paused_until.take_if(|until| *until <= now)).is_some() {
+        let Some(known) = self.links.get_mut(&link) else { return };
+        if known.pacer.paused_until.take_if(|until| *until <= now).is_some() {
             self.flush(now, link);
         }
     }

@@ -119,7 +119,9 @@ impl Packet {
             | Self::Membership(_)
             | Self::Batch(_) => return None,
         };
-        LinkSignal::of_ids(carrier).filter(|_| ids.iter().all(|id| *id == MessageId::ZERO))
+        let signal = LinkSignal::of_ids(carrier)?;
+        // With any other id, it is an ordinary announcement or request.
+        if ids.iter().all(|id| *id == MessageId::ZERO) { Some(signal) } else { None }
     }
 
     /// Whether an encoded packet is a `Payload` or `Gossip`.
@@ -153,7 +155,10 @@ impl Packet {
     /// Decodes a valid `Payload` or `Gossip` without copying its message; `None` for other bytes.
     pub(super) fn slice(bytes: &Bytes) -> Option<Self> {
         let message = |field: &[u8]| {
-            let message = decode_slice(field).filter(|it| it.len() <= PAYLOAD_BYTES)?;
+            let message = decode_slice(field)?;
+            if message.len() > PAYLOAD_BYTES {
+                return None;
+            }
             Some(bytes.slice(bytes.len() - message.len()..))
         };
         match bytes[..] {
@@ -172,7 +177,7 @@ impl Packet {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let packet = decode(bytes, MESSAGE_BYTES)?;
         let message_bytes = match &packet {
-            Self::Batch(packets) if !packets.iter().all(|it| Self::is_message(it)) => {
+            Self::Batch(packets) if !packets.iter().all(|packet| Self::is_message(packet)) => {
                 return Err(DecodeError::Undecodable);
             }
             Self::Ping

@@ -60,7 +60,7 @@ impl Host {
     pub(super) fn of(endpoint: &Endpoint) -> Self {
         let Endpoint { transport, bytes } = endpoint;
         let has_port = *transport == Endpoint::TCP;
-        let port = bytes.iter().rposition(|byte| *byte == b':').filter(|_| has_port);
+        let port = if has_port { bytes.iter().rposition(|byte| *byte == b':') } else { None };
         Self { transport: *transport, name: bytes.slice(..port.unwrap_or(bytes.len())) }
     }
 
@@ -80,7 +80,7 @@ impl Host {
 
     /// The value by which hosts are compared.
     fn key(&self) -> (u8, &[u8]) {
-        let mapped = self.name.strip_prefix(b"[::ffff:").and_then(|it| it.strip_suffix(b"]"));
+        let mapped = self.name.strip_prefix(b"[::ffff:").and_then(|rest| rest.strip_suffix(b"]"));
         (self.transport, mapped.unwrap_or(&self.name))
     }
 }

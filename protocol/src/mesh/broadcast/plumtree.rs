@@ -104,7 +104,7 @@ pub(in crate::mesh) enum Input {
     Remind { said: Broadcast, is_own: bool },
     /// Deliver a message again if it arrives again.
     Forget { body: Bytes },
-    /// The same after [`DISCARDED_FOR`], for a message that was relayed.
+    /// Forget a message that was relayed, after [`DISCARDED_FOR`].
     Discard { body: Bytes },
     /// Messages of a series before this number are obsolete.
     Past { series: u8, below: u64 },
@@ -215,8 +215,10 @@ impl Plumtree {
     }
 
     pub(in crate::mesh) fn handle(&mut self, now: Time, input: Input) {
-        while let Some((_, id)) = self.discarded.front().filter(|(due, _)| *due <= now) {
-            self.seen.forget(*id);
+        while let Some(&(due, id)) = self.discarded.front()
+            && due <= now
+        {
+            self.seen.forget(id);
             self.discarded.pop_front();
         }
         match input {
@@ -272,7 +274,9 @@ impl Plumtree {
         for edge in self.edges.values_mut() {
             edge.linked = self.ordered_validators.among(&edge.hears);
             edge.index = self.ordered_validators.index(edge.peer);
-            edge.index.into_iter().for_each(|index| self.linked.set(index, true));
+            if let Some(index) = edge.index {
+                self.linked.set(index, true);
+            }
         }
     }
 
@@ -312,7 +316,7 @@ impl Plumtree {
             .edges
             .values()
             .map(|edge| edge.queue.ids.len() * size_of::<MessageId>() + edge.hears.held());
-        let latest = self.latest.as_ref().map_or(0, |it| it.body.len());
+        let latest = self.latest.as_ref().map_or(0, |latest| latest.body.len());
         let machines = self.seen.held() + self.cache.held() + self.missing.held();
         machines + latest + self.neighbourhoods.held() + of_edges.sum::<usize>()
     }
@@ -330,7 +334,9 @@ impl Plumtree {
             pulls: Bucket::new(now, self.limits.pulled),
             repeats: Bucket::new(now, self.limits.repeated),
         };
-        edge.index.into_iter().for_each(|index| self.linked.set(index, true));
+        if let Some(index) = edge.index {
+            self.linked.set(index, true);
+        }
         self.edges.insert(link, Box::new(edge));
         if is_extra {
             self.settling.push_back((now + SETTLES, link));
@@ -372,7 +378,9 @@ impl Plumtree {
             edge.lazy = Trees::default();
             is_linked = true;
         }
-        gone.index.into_iter().for_each(|index| self.linked.set(index, is_linked));
+        if let Some(index) = gone.index {
+            self.linked.set(index, is_linked);
+        }
     }
 
     fn received(
@@ -385,11 +393,12 @@ impl Plumtree {
         body: Bytes,
     ) {
         let id = MessageId::of_by(&self.hooks, attempt, &body);
-        if !self.has(link, id) {
+        if !self.note_holder(link, id) {
             return;
         }
         match self.seen.note(now, id, hops) {
             Novelty::News => {
+                // The author sends a hop count of 0, although the message then crosses a link.
                 let links = u16::from(hops.0) + 1;
                 self.tally.new += 1;
                 self.tally.hops += u64::from(links);
@@ -406,6 +415,7 @@ impl Plumtree {
                 self.outputs.push_back(Output::Deliver { link, attempt, body });
             }
             Novelty::TooSoon => {
+                // It is not delivered, but must not be requested either.
                 self.missing.arrived(now, link, id);
             }
             Novelty::Known => {
@@ -419,7 +429,7 @@ impl Plumtree {
     }
 
     /// Records that a peer has a message; returns whether the link exists.
-    fn has(&mut self, link: LinkId, id: MessageId) -> bool {
+    fn note_holder(&mut self, link: LinkId, id: MessageId) -> bool {
         let Some(edge) = self.edges.get_mut(&link) else { return false };
         edge.queue.ids.remove(&id);
         self.outputs.push_back(Output::Withdraw { link, id });
@@ -430,7 +440,7 @@ impl Plumtree {
     /// that delivers little else.
     fn prune(&mut self, now: Time, link: LinkId, tree: Tree) {
         let Some(edge) = self.edges.get_mut(&link) else { return };
-        let is_protected = edge.holds_until.as_ref().is_some_and(|it| now < it[tree.index()]);
+        let is_protected = edge.holds_until.as_ref().is_some_and(|until| now < until[tree.index()]);
         if !is_protected || !edge.repeats.take(now, 1) {
             edge.lazy.insert(tree);
             self.outputs.push_back(Output::Prune { link, tree });
@@ -439,7 +449,7 @@ impl Plumtree {
 
     fn announced(&mut self, now: Time, link: LinkId, ids: Vec<MessageId>) {
         for id in ids {
-            if self.has(link, id) && !self.seen.contains(id) {
+            if self.note_holder(link, id) && !self.seen.contains(id) {
                 self.missing.announced(now, link, id);
             }
         }
@@ -459,13 +469,13 @@ impl Plumtree {
 
     fn say(&mut self, now: Time, said: Broadcast, from: Option<LinkId>) {
         let Broadcast { lane, author, serial, attempt, body } = said;
-        let is_it = |it: &Latest| it.id.attempt == attempt && it.body == body;
-        let (id, holders) = match self.latest.take().filter(is_it) {
+        let is_same_message = |latest: &Latest| latest.id.attempt == attempt && latest.body == body;
+        let (id, holders) = match self.latest.take().filter(is_same_message) {
             Some(Latest { id, holders, .. }) => (id, holders),
             None => (MessageId::of_by(&self.hooks, attempt, &body), Vec::new()),
         };
-        let arrived_after = from.and_then(|_| self.seen.hops(id));
-        let hops = from.map_or(Hops(0), |_| arrived_after.unwrap_or(Hops(0)).next());
+        let arrived_after = if from.is_some() { self.seen.hops(id) } else { None };
+        let hops = if from.is_some() { arrived_after.unwrap_or(Hops(0)).next() } else { Hops(0) };
         if from.is_none() || !self.seen.contains(id) {
             self.seen.note(now, id, hops);
         }
@@ -477,7 +487,9 @@ impl Plumtree {
         }
         let is_published = lane == Lane::Transactions && arrived_after == Some(Hops(0));
         let sender = from.and_then(|from| Some(self.edges.get(&from)?.peer));
-        let publisher = sender.filter(|it| is_published && author.is_some_and(|by| by != *it));
+        // A light node's transaction starts at a neighbour that is not its author.
+        let publisher =
+            if is_published && author.is_some() && author != sender { sender } else { None };
         let receivers: Vec<LinkId> = match from {
             None => self.edges.keys().copied().collect(),
             Some(from) => self.relay_links(from, author, publisher),
@@ -504,7 +516,7 @@ impl Plumtree {
                 continue;
             }
             // A validator in the sample of a publisher's neighbours may have no other source.
-            let is_sampled = publisher.is_some_and(|it| edge.hears.contains(Shorthand::of(it)));
+            let is_sampled = publisher.is_some_and(|peer| edge.hears.contains(Shorthand::of(peer)));
             if is_sampled || self.ordered_validators.announces(now, &relays, link, &edge.linked) {
                 let is_urgent = is_sampled
                     || is_scarce
@@ -548,7 +560,7 @@ impl Plumtree {
                 }
             }
         }
-        links.extend(self.neighbourhoods.without(source).iter().filter(|it| **it != from));
+        links.extend(self.neighbourhoods.without(source).iter().filter(|link| **link != from));
         links
     }
 

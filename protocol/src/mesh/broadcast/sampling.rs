@@ -78,7 +78,7 @@ impl Validators {
 
     /// The minimum number of honest validators that two subsets have in common.
     fn honest(&self, one: &Subset, other: &Subset) -> u64 {
-        let common = one.0.iter().zip(other.0).map(|(it, other)| (it & other).count_ones());
+        let common = one.0.iter().zip(other.0).map(|(word, other)| (word & other).count_ones());
         let faults = self.0.len().saturating_sub(1) as u64 / 3;
         u64::from(common.sum::<u32>()).saturating_sub(faults)
     }

@@ -65,7 +65,7 @@ impl Seen {
     pub(super) fn note(&mut self, now: Time, id: MessageId, hops: Hops) -> Novelty {
         let novelty = self.record(now, id, hops);
         // A duplicate moves its message to the newer generation, and may fill that too.
-        self.turn_over();
+        self.rotate_generations();
         novelty
     }
 
@@ -117,7 +117,7 @@ impl Seen {
         self.newer.get(&body).or_else(|| self.older.get(&body))
     }
 
-    fn turn_over(&mut self) {
+    fn rotate_generations(&mut self) {
         if self.newer.len() >= self.generation {
             self.older = mem::take(&mut self.newer);
         }

@@ -153,7 +153,7 @@ impl DirectCluster {
         let end = self.now + span;
         loop {
             let timers = self.nodes.iter().enumerate();
-            let timer = timers.filter_map(|(index, it)| Some((it.deadline()?, index))).min();
+            let timer = timers.filter_map(|(index, node)| Some((node.deadline()?, index))).min();
             let timer = timer.map(|(at, index)| (at, (index, Input::Tick)));
             let Some((at, (index, input))) = self.queue.pop(timer, end) else { break };
             self.now = at;
@@ -164,7 +164,7 @@ impl DirectCluster {
     }
 
     pub(crate) fn heard(&self, by: usize) -> Vec<&str> {
-        let for_it = self.delivered.iter().filter(|(index, ..)| *index == by);
-        for_it.map(|(_, _, words)| str::from_utf8(words).expect("it is there")).collect()
+        let received = self.delivered.iter().filter(|(index, ..)| *index == by);
+        received.map(|(_, _, words)| str::from_utf8(words).expect("it is there")).collect()
     }
 }

@@ -46,10 +46,10 @@ pub(super) enum Side {
 #[derive(Clone)]
 pub(super) struct Conversation {
     pub(super) id: ConversationId,
-    seals: ChaCha20Poly1305,
-    opens: ChaCha20Poly1305,
+    send_cipher: ChaCha20Poly1305,
+    receive_cipher: ChaCha20Poly1305,
     next_nonce: u64,
-    come: Window,
+    replay_window: Window,
 }
 
 impl Secret {
@@ -90,12 +90,18 @@ impl Secret {
             let key: &[u8; 32] = key.try_into().expect("half of 64 bytes");
             ChaCha20Poly1305::new(Key::cast_from_core(key))
         };
-        let (seals, opens) = match side {
+        let (send_cipher, receive_cipher) = match side {
             Side::Caller => (cipher(first), cipher(second)),
             Side::Callee => (cipher(second), cipher(first)),
         };
         let id = ConversationId(*named.first_chunk().expect("sixteen of thirty-two bytes"));
-        Some(Conversation { id, seals, opens, next_nonce: 0, come: Window::default() })
+        Some(Conversation {
+            id,
+            send_cipher,
+            receive_cipher,
+            next_nonce: 0,
+            replay_window: Window::default(),
+        })
     }
 }
 
@@ -105,19 +111,20 @@ impl Conversation {
         let number = self.next_nonce;
         self.next_nonce += 1;
         let payload = Payload { msg: text, aad: &self.id.0 };
-        let sealed = self.seals.encrypt(&nonce(number), payload);
+        let sealed = self.send_cipher.encrypt(&nonce(number), payload);
         let sealed = sealed.expect("a message is not too long for the cipher");
         (number, List::new(sealed).expect("messages leave room for the tag"))
     }
 
     /// Decrypts a message from the peer; `None` if it is forged or replayed.
     pub(super) fn open(&mut self, number: u64, sealed: &[u8]) -> Option<Vec<u8>> {
-        if number == u64::MAX || !self.come.awaits(number) {
+        if number == u64::MAX || !self.replay_window.awaits(number) {
             return None;
         }
         let payload = Payload { msg: sealed, aad: &self.id.0 };
-        let text = self.opens.decrypt(&nonce(number), payload).ok()?;
-        self.come.record(number);
+        let text = self.receive_cipher.decrypt(&nonce(number), payload).ok()?;
+        // Only after decryption, so that a forgery cannot use up a nonce.
+        self.replay_window.record(number);
         Some(text)
     }
 }
@@ -201,7 +208,7 @@ mod tests {
         let (one, mut other) = pair();
         for (number, is_opened) in [(u64::MAX, false), (u64::MAX - 1, true)] {
             let payload = Payload { msg: b"text", aad: &one.id.0 };
-            let sealed = one.seals.encrypt(&nonce(number), payload).unwrap();
+            let sealed = one.send_cipher.encrypt(&nonce(number), payload).unwrap();
             assert_eq!(other.open(number, &sealed).is_some(), is_opened);
         }
     }

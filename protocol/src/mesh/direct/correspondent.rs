@@ -60,7 +60,7 @@ pub(super) struct Correspondent {
     pub(super) outgoing: Option<Conversation>,
     /// The conversation that the peer initiated, once the peer has used it.
     incoming: Option<Conversation>,
-    /// The same before its first use. Replayed old calls never get further.
+    /// The peer's latest conversation before its first use. Replayed old calls never get further.
     offered: Option<Conversation>,
     delivered: VecDeque<MessageId>,
     pub(super) active: Time,
@@ -138,12 +138,12 @@ impl Correspondent {
 
     /// Decrypts a message in the conversation that the peer initiated.
     pub(super) fn open(&mut self, id: ConversationId, nonce: u64, text: &[u8]) -> Option<Vec<u8>> {
-        if let Some(offered) = self.offered.as_mut().filter(|it| it.id == id) {
+        if let Some(offered) = self.offered.as_mut().filter(|offered| offered.id == id) {
             let text = offered.open(nonce, text)?;
             self.incoming = self.offered.take();
             return Some(text);
         }
-        self.incoming.as_mut().filter(|it| it.id == id)?.open(nonce, text)
+        self.incoming.as_mut().filter(|incoming| incoming.id == id)?.open(nonce, text)
     }
 
     /// The conversation that the peer initiated, for replies.

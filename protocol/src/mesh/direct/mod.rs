@@ -172,7 +172,10 @@ impl DirectMessages {
         let mut bytes = [0; 16];
         self.rng.fill(&mut bytes);
         let id = MessageId(bytes);
-        let known = self.correspondent(now, to).filter(|it| !it.is_full()).ok_or(Full)?;
+        let known = self.correspondent(now, to).ok_or(Full)?;
+        if known.is_full() {
+            return Err(Full);
+        }
         let is_first = !known.is_busy();
         known.push(Message { id, text });
         known.active = now;
@@ -213,7 +216,7 @@ impl DirectMessages {
 
     /// When to call [`handle`](Self::handle) with [`Input::Tick`] if nothing else happens before.
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.correspondents.values().filter_map(|it| it.due).min()
+        self.correspondents.values().filter_map(|known| known.due).min()
     }
 
     /// Handles a message from a neighbour. Cheap checks come first: duplicates, rate limits and
@@ -283,6 +286,7 @@ impl DirectMessages {
         direct_message: DirectMessage,
     ) {
         let mut send = |link, direct_message| {
+            // This node's own messages are limited by its `budget` instead.
             if from.is_none() || self.forwards.take(now, &link, 1) {
                 self.outputs.push_back(Output::Send { link, direct_message });
             }
@@ -293,6 +297,7 @@ impl DirectMessages {
             Way::Everywhere => {
                 let author = direct_message.envelope.from.peer;
                 let giver = from.and_then(|link| self.links.get(&link)).copied();
+                // Each peer gets one copy, even if it has several links.
                 let mut told: BTreeSet<PeerId> = giver.into_iter().chain([author]).collect();
                 for (&link, peer) in self.links.iter().rev() {
                     if told.insert(*peer) {
@@ -329,6 +334,7 @@ impl DirectMessages {
                 let secret = Secret::new(&mut self.rng);
                 let Some(conversation) = secret.agree(Side::Callee, own, from, key) else { return };
                 let Some(known) = self.correspondent(now, from) else { return };
+                // An unused earlier offer suggests that its answer was lost on the known route.
                 let spread = if known.offer(conversation) { Spread::Flood } else { Spread::Path };
                 known.active = now;
                 let answer = Content::Answer { call: key, key: secret.public };
@@ -336,7 +342,9 @@ impl DirectMessages {
             }
             Content::Answer { call, key } => {
                 let Some(known) = self.correspondents.get_mut(&from) else { return };
-                let Some(secret) = known.calling.take_if(|it| it.public == call) else { return };
+                let Some(secret) = known.calling.take_if(|secret| secret.public == call) else {
+                    return;
+                };
                 known.outgoing = secret.agree(Side::Caller, own, from, key);
                 if known.outgoing.is_some() {
                     self.advance(now, from);
@@ -344,7 +352,9 @@ impl DirectMessages {
             }
             Content::Sealed { conversation, nonce, text } => {
                 let Some(known) = self.correspondents.get_mut(&from) else { return };
-                if let Some(outgoing) = known.outgoing.as_mut().filter(|it| it.id == conversation) {
+                if let Some(outgoing) =
+                    known.outgoing.as_mut().filter(|outgoing| outgoing.id == conversation)
+                {
                     if let Some(text) = outgoing.open(nonce, &text)
                         && let Ok(Inner::Receipt(id)) = decode(&text, text.len())
                         && known.arrived(id)
@@ -412,11 +422,16 @@ impl DirectMessages {
 
     fn keep_time(&mut self, now: Time) {
         let is_due = |known: &Correspondent| known.due.is_some_and(|due| due <= now);
-        let due: Vec<PeerId> =
-            self.correspondents.iter().filter(|it| is_due(it.1)).map(|it| *it.0).collect();
+        let due: Vec<PeerId> = self
+            .correspondents
+            .iter()
+            .filter(|(_, known)| is_due(known))
+            .map(|(peer, _)| *peer)
+            .collect();
         for to in due {
             let Some(known) = self.correspondents.get_mut(&to) else { continue };
             known.due = None;
+            // Without the wall clock nothing was sent, so no attempt has failed.
             if self.next_number.is_some()
                 && let Some(id) = known.fail()
             {

@@ -117,7 +117,8 @@ enum Pace {
     BetweenValidators,
     /// Short, except after a refusal.
     Alone,
-    /// The same, and counted from the start of a dial, so that no pause follows a connect timeout.
+    /// Like `Alone`, but counted from the start of a dial, so that no pause follows a connect
+    /// timeout.
     LostValidator,
 }
 
@@ -302,19 +303,18 @@ impl AddressBook {
         });
         let is_idle =
             |(_, entry): &(&Endpoint, &Entry)| !matches!(entry.state, State::Linked { .. });
-        let replaced = if of_peer.clone().count() >= PLACES_OF_ONE {
-            Some(of_peer.filter(is_idle).find(|(_, entry)| entry.failures > 0))
+        if of_peer.clone().count() >= PLACES_OF_ONE {
+            let failed = of_peer.filter(is_idle).find(|(_, entry)| entry.failures > 0);
+            let Some((victim, _)) = failed else { return };
+            self.entries.remove(&victim.clone());
         } else if held.clone().count() >= PLACES_OF_REPORTER {
             let worth = |entry: &Entry| (priority(entry.peer), entry.failures == 0);
             let least = held.filter(is_idle).min_by_key(|(_, entry)| worth(entry));
-            Some(least.filter(|(_, entry)| worth(entry) < (priority(Some(peer)), true)))
-        } else {
-            None
-        };
-        match replaced {
-            Some(None) => return,
-            Some(Some((other, _))) => _ = self.entries.remove(&other.clone()),
-            None => {}
+            let Some((victim, entry)) = least else { return };
+            if worth(entry) >= (priority(Some(peer)), true) {
+                return;
+            }
+            self.entries.remove(&victim.clone());
         }
         if !self.knows(&endpoint) {
             self.add(now, endpoint.clone(), Some(peer), false, rng);
@@ -390,7 +390,8 @@ impl AddressBook {
             (linked, entry.is_own, entry.is_proven, entry.failures == 0)
         };
         let Some(least) = self.entries.values().map(worth).min() else { return true };
-        if least.0 || (least.1 && !for_own) {
+        let (is_in_use, is_own, ..) = least;
+        if is_in_use || (is_own && !for_own) {
             return false;
         }
         let worst: Vec<Endpoint> = self
@@ -426,7 +427,7 @@ impl AddressBook {
 
     /// Notes the peer that a handshake proved.
     pub(super) fn met(&mut self, link: LinkId, peer: PeerId) {
-        if let Some(entry) = self.entries.values_mut().find(|it| it.holds(link)) {
+        if let Some(entry) = self.entries.values_mut().find(|entry| entry.holds(link)) {
             entry.peer = Some(peer);
             (entry.is_proven, entry.was_met) = (true, true);
         }
@@ -434,20 +435,20 @@ impl AddressBook {
 
     /// Notes that a link went down.
     pub(super) fn unlinked(&mut self, now: Time, link: LinkId, ending: Ending, rng: &mut Rng) {
-        for endpoint in self.endpoints_where(|it| it.holds(link)) {
+        for endpoint in self.endpoints_where(|entry| entry.holds(link)) {
             self.end(now, &endpoint, ending, rng);
         }
     }
 
     /// Whether the link leads to an endpoint in the address book.
     pub(super) fn holds(&self, link: LinkId) -> bool {
-        self.entries.values().any(|it| it.holds(link))
+        self.entries.values().any(|entry| entry.holds(link))
     }
 
     /// Allows the endpoint of a stalled link to be dialled again: at once, unless its links keep
     /// stalling early.
     pub(super) fn release(&mut self, now: Time, link: LinkId) -> Option<Released> {
-        let (endpoint, entry) = self.entries.iter_mut().find(|(_, it)| it.holds(link))?;
+        let (endpoint, entry) = self.entries.iter_mut().find(|(_, entry)| entry.holds(link))?;
         let State::Linked { since, .. } = entry.state else { return None };
         let is_early = now.since(since) < SUCCESS;
         let failures = if is_early { entry.failures } else { 0 };
@@ -472,7 +473,11 @@ impl AddressBook {
 
     /// Notes that a dial failed. That has no effect if a stalled link has recovered meanwhile.
     pub(super) fn failed(&mut self, now: Time, endpoint: &Endpoint, rng: &mut Rng) {
-        if self.entries.get(endpoint).is_some_and(|it| !matches!(it.state, State::Linked { .. })) {
+        if self
+            .entries
+            .get(endpoint)
+            .is_some_and(|entry| !matches!(entry.state, State::Linked { .. }))
+        {
             self.end(now, endpoint, Ending::Unreachable, rng);
         }
     }
@@ -488,7 +493,7 @@ impl AddressBook {
 
     /// The number of dials in progress.
     pub(super) fn dials(&self) -> usize {
-        self.entries.values().filter(|it| matches!(it.state, State::Dialled { .. })).count()
+        self.entries.values().filter(|entry| matches!(entry.state, State::Dialled { .. })).count()
     }
 
     /// The number of dials in progress to endpoints that have not failed.
@@ -523,7 +528,7 @@ impl AddressBook {
 
 impl Entry {
     fn holds(&self, link: LinkId) -> bool {
-        matches!(self.state, State::Linked { link: it, .. } if it == link)
+        matches!(self.state, State::Linked { link: own, .. } if own == link)
     }
 
     fn end(&mut self, now: Time, ending: Ending, pace: Pace, rng: &mut Rng) {
@@ -542,6 +547,7 @@ impl Entry {
         if lived >= SUCCESS {
             (self.failures, self.refusals, self.rests_until) = (0, 0, now);
         }
+        // A refusal for lack of room shows only as a link that ends soon after its handshake.
         let is_refusal = pace != Pace::BetweenValidators
             && lived > Duration::ZERO
             && lived < SUCCESS

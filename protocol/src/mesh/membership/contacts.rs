@@ -17,6 +17,13 @@ const WALK: u8 = 3;
 /// Neighbours that the walk starts with.
 const WALKERS: usize = 5;
 
+/// A contact that may be drawn for a sample.
+struct Candidate<'a> {
+    is_validator: bool,
+    peer: PeerId,
+    endpoint: &'a Endpoint,
+}
+
 impl Membership {
     /// Sends an introduction to a neighbour, unless it would be empty.
     pub(super) fn introduce(&mut self, link: LinkId, is_sought: bool) {
@@ -29,7 +36,8 @@ impl Membership {
         let message = MembershipMessage::Introduction { needs_link, reachable };
         self.outputs.push_back(Output::Tell { link, message });
         if !rest.is_empty() {
-            let rest = rest.iter().map(|it| Contact { peer: self.own, endpoint: it.clone() });
+            let rest =
+                rest.iter().map(|endpoint| Contact { peer: self.own, endpoint: endpoint.clone() });
             let rest = List::new(rest.collect()).expect("the list is bounded");
             let message = MembershipMessage::Exchanged(rest);
             self.outputs.push_back(Output::Tell { link, message });
@@ -52,7 +60,7 @@ impl Membership {
         }
         self.reachable.push(endpoint);
         // The first one is spread furthest, so endpoints for pages come last.
-        self.reachable.sort_by_key(|it| it.transport == Endpoint::PAGE);
+        self.reachable.sort_by_key(|endpoint| endpoint.transport == Endpoint::PAGE);
         let links: Vec<LinkId> = self.neighbours.keys().copied().collect();
         links.into_iter().for_each(|link| self.introduce(link, false));
     }
@@ -108,13 +116,15 @@ impl Membership {
 
     /// Adds the neighbour's own endpoints in `sample` to those of its introduction.
     fn extend_introduction(&mut self, link: LinkId, sample: &[Contact]) {
+        // Only a full introduction can have a continuation.
         for Contact { peer, endpoint } in sample {
             if self.is_shareable(endpoint)
-                && let Some(it) = self.neighbours.get_mut(&link).filter(|it| it.peer == *peer)
-                && (REACHABLE..OWN_ENDPOINTS).contains(&it.reachable.len())
-                && !it.reachable.contains(endpoint)
+                && let Some(neighbour) = self.neighbours.get_mut(&link)
+                && neighbour.peer == *peer
+                && (REACHABLE..OWN_ENDPOINTS).contains(&neighbour.reachable.len())
+                && !neighbour.reachable.contains(endpoint)
             {
-                it.reachable.push(endpoint.clone());
+                neighbour.reachable.push(endpoint.clone());
             }
         }
     }
@@ -144,8 +154,8 @@ impl Membership {
         self.book.announced(now, &reachable, peer, &mut self.rng);
         // A validator keeps its links to validators, unless the newcomer is one too.
         let keeps = self.is_validator() && !self.absentees.is_validator(peer);
-        let may_go = |membership: &Self, it: &Neighbour| {
-            it.peer != peer && !(keeps && membership.absentees.is_validator(it.peer))
+        let may_go = |membership: &Self, other: &Neighbour| {
+            other.peer != peer && !(keeps && membership.absentees.is_validator(other.peer))
         };
         if on_probation && !(needs_link && self.make_room(now, peer, may_go)) {
             // Send it other addresses before refusing it.
@@ -189,7 +199,7 @@ impl Membership {
         let mut others: Vec<LinkId> = self
             .neighbours
             .iter()
-            .filter(|(link, it)| **link != from && it.peer != contact.peer)
+            .filter(|(link, neighbour)| **link != from && neighbour.peer != contact.peer)
             .map(|(link, _)| *link)
             .collect();
         for _ in 0..count.min(others.len()) {
@@ -207,7 +217,10 @@ impl Membership {
                 continue;
             }
             if self.is_client {
-                let Some(reporter) = self.neighbours.get(&from).map(|it| it.peer) else { return };
+                let Some(reporter) = self.neighbours.get(&from).map(|neighbour| neighbour.peer)
+                else {
+                    return;
+                };
                 self.look_around(now);
                 let is_linked = |peer| self.linked.contains_key(&peer);
                 let contact = Contact { peer, endpoint };
@@ -230,25 +243,31 @@ impl Membership {
 
     /// A random sample of contacts for `link`, up to half of it validators.
     pub(super) fn sample(&mut self, link: LinkId) -> List<Contact, SAMPLE> {
-        let there = self.neighbours.get(&link).map(|it| it.peer);
+        let receiver = self.neighbours.get(&link).map(|neighbour| neighbour.peer);
         let known = self.book.known().filter(|(_, endpoint)| self.is_shareable(endpoint));
         let near = self.neighbours.values();
-        let near = near.flat_map(|it| it.reachable.iter().map(|place| (it.peer, place)));
+        let near = near
+            .flat_map(|neighbour| neighbour.reachable.iter().map(|place| (neighbour.peer, place)));
         let all: BTreeSet<(PeerId, &Endpoint)> = known.chain(near).collect();
-        let mut all: Vec<(bool, PeerId, &Endpoint)> = all
+        let mut all: Vec<Candidate<'_>> = all
             .into_iter()
-            .filter(|(peer, place)| Some(*peer) != there && place.transport != Endpoint::PAGE)
-            .map(|(peer, endpoint)| (self.absentees.is_validator(peer), peer, endpoint))
+            .filter(|(peer, place)| Some(*peer) != receiver && place.transport != Endpoint::PAGE)
+            .map(|(peer, endpoint)| Candidate {
+                is_validator: self.absentees.is_validator(peer),
+                peer,
+                endpoint,
+            })
             .collect();
         let mut sample = Vec::new();
         while sample.len() < SAMPLE && !all.is_empty() {
-            let validators: Vec<usize> = (0..all.len()).filter(|index| all[*index].0).collect();
+            let validators: Vec<usize> =
+                (0..all.len()).filter(|index| all[*index].is_validator).collect();
             let chosen = if validators.is_empty() || sample.len() >= SAMPLE / 2 {
                 self.rng.below(all.len() as u64) as usize
             } else {
                 validators[self.rng.below(validators.len() as u64) as usize]
             };
-            let (_, peer, endpoint) = all.swap_remove(chosen);
+            let Candidate { peer, endpoint, .. } = all.swap_remove(chosen);
             sample.push(Contact { peer, endpoint: endpoint.clone() });
         }
         List::new(sample).expect("the sample is bounded")

@@ -14,6 +14,14 @@ use crate::time::Time;
 const DIALS: usize = 8;
 const DIAL_PAUSE: Duration = Duration::from_millis(50);
 
+/// An endpoint that is worth dialling.
+struct Candidate {
+    is_preferred: bool,
+    endpoint: Endpoint,
+    /// The end of its backoff.
+    ready_at: Time,
+}
+
 impl Membership {
     /// Dials one endpoint, if one is due; returns the time of the next check.
     pub(super) fn dial(&mut self, now: Time) -> Option<Time> {
@@ -23,14 +31,19 @@ impl Membership {
             return gives_up;
         }
         let dials = self.book.dials();
-        let stalled = self.neighbours.values().filter(|it| it.is_stalled);
-        let works = |peer| self.neighbours.values().any(|it| it.peer == peer && !it.is_stalled);
+        let stalled = self.neighbours.values().filter(|neighbour| neighbour.is_stalled);
+        let works = |peer| {
+            self.neighbours
+                .values()
+                .any(|neighbour| neighbour.peer == peer && !neighbour.is_stalled)
+        };
         let stalled: BTreeSet<PeerId> =
-            stalled.map(|it| it.peer).filter(|peer| !works(*peer)).collect();
+            stalled.map(|neighbour| neighbour.peer).filter(|peer| !works(*peer)).collect();
         let peers = self.peers() - stalled.len();
         let needs_links = self.needs_link();
-        let linked = self.neighbours.values().filter(|it| !it.is_stalled);
-        let validators = linked.filter(|it| self.absentees.is_validator(it.peer)).count();
+        let linked = self.neighbours.values().filter(|neighbour| !neighbour.is_stalled);
+        let validators =
+            linked.filter(|neighbour| self.absentees.is_validator(neighbour.peer)).count();
         // Other nodes would add nothing for a light node, and their refusals are not trusted.
         let needs_guests = !self.is_client || validators <= self.absentees.faults();
         let is_needed = |entry: &Entry| {
@@ -39,7 +52,7 @@ impl Membership {
         };
         // Retries at the validators' old addresses must not keep a light node from their new ones.
         let kept = validators + if self.is_client { self.book.first_dials() } else { dials };
-        let candidates: Vec<(bool, Endpoint, Time)> = self
+        let candidates: Vec<Candidate> = self
             .book
             .idle()
             .filter(|(_, entry, _)| is_needed(entry))
@@ -48,13 +61,13 @@ impl Membership {
             })
             .filter_map(|(endpoint, entry, from)| {
                 let busy = peers + dials;
-                let preferred = (busy < self.most_sought()
+                let is_preferred = (busy < self.most_sought()
                     && self.book.is_lost_validator(endpoint, entry))
                     || self.prefers(now, entry, busy, kept)?;
                 let is_missed = entry.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
                 let rests = !needs_links && !is_missed;
-                let from = if rests { from.max(entry.rests_until) } else { from };
-                Some((preferred, endpoint.clone(), from))
+                let ready_at = if rests { from.max(entry.rests_until) } else { from };
+                Some(Candidate { is_preferred, endpoint: endpoint.clone(), ready_at })
             })
             .collect();
         // A validator can fall silent without an event here.
@@ -62,21 +75,23 @@ impl Membership {
         if dials >= DIALS {
             return gives_up.into_iter().chain(missed).min();
         }
-        let ready = |it: &&(bool, Endpoint, Time)| it.2 <= now;
-        let best = candidates.iter().filter(ready).map(|it| it.0).max();
+        let is_ready = |candidate: &&Candidate| candidate.ready_at <= now;
+        let has_preferred =
+            candidates.iter().filter(is_ready).any(|candidate| candidate.is_preferred);
         let ready: Vec<&Endpoint> = candidates
             .iter()
-            .filter(ready)
-            .filter(|it| Some(it.0) == best)
-            .map(|it| &it.1)
+            .filter(is_ready)
+            .filter(|candidate| candidate.is_preferred == has_preferred)
+            .map(|candidate| &candidate.endpoint)
             .collect();
         if ready.is_empty() {
-            let later = candidates.iter().map(|it| it.2);
+            let later = candidates.iter().map(|candidate| candidate.ready_at);
             return later.chain(gives_up).chain(missed).min();
         }
         let endpoint = ready[self.rng.below(ready.len() as u64) as usize].clone();
-        let sought = self.book.peer_at(&endpoint);
-        if let Some(sought) = sought.filter(|it| self.absentees.is_missed(now, *it)) {
+        if let Some(sought) = self.book.peer_at(&endpoint)
+            && self.absentees.is_missed(now, sought)
+        {
             self.absentees.seek(now, sought);
         }
         self.book.dialled(now, &endpoint);

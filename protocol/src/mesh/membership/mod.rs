@@ -258,6 +258,7 @@ impl Membership {
             }
             Input::Told { link, message } => self.on_message(now, link, message),
             Input::Discovered { endpoint } => {
+                // Only new endpoints count against the rate limit.
                 if !self.book.knows(&endpoint) && !self.discoveries.take(now, 1) {
                     return;
                 }
@@ -311,8 +312,8 @@ impl Membership {
     /// Bytes stored about other peers.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
-        let said = self.neighbours.values().flat_map(|it| &it.reachable);
-        self.book.held() + said.map(|it| it.bytes.len()).sum::<usize>()
+        let announced = self.neighbours.values().flat_map(|neighbour| &neighbour.reachable);
+        self.book.held() + announced.map(|endpoint| endpoint.bytes.len()).sum::<usize>()
     }
 
     /// The endpoints discovered by this node's driver whose peer is connected over any link.
@@ -323,7 +324,10 @@ impl Membership {
 
     /// The endpoints that a linked peer announced for itself.
     pub(super) fn announced_by(&self, peer: PeerId) -> impl Iterator<Item = &Endpoint> {
-        self.neighbours.values().filter(move |it| it.peer == peer).flat_map(|it| &it.reachable)
+        self.neighbours
+            .values()
+            .filter(move |neighbour| neighbour.peer == peer)
+            .flat_map(|neighbour| &neighbour.reachable)
     }
 
     /// Whether the link resulted from a dial to the address book.
@@ -345,8 +349,10 @@ impl Membership {
     }
 
     fn reach(&self) -> Reach {
-        let working = || self.neighbours.values().filter(|it| !it.is_stalled);
-        if self.is_validator() || working().any(|it| self.absentees.is_validator(it.peer)) {
+        let working = || self.neighbours.values().filter(|neighbour| !neighbour.is_stalled);
+        if self.is_validator()
+            || working().any(|neighbour| self.absentees.is_validator(neighbour.peer))
+        {
             Reach::Validator
         } else if working().next().is_some() {
             Reach::Guests
@@ -390,15 +396,17 @@ impl Membership {
             self.make_room(now, peer, |_, _| true)
         } else {
             wanted
-                && self.make_room(now, peer, |it, there| {
-                    is_sought || !it.absentees.is_validator(there.peer)
+                && self.make_room(now, peer, |membership, other| {
+                    is_sought || !membership.absentees.is_validator(other.peer)
                 })
         };
         let probation = if self.is_linked(peer) {
             // A second link must not get a peer past the limit.
             self.links_to(peer).find_map(|(_, neighbour)| neighbour.probation)
+        } else if is_extra && !replaces {
+            Some(now + PROBATION)
         } else {
-            (is_extra && !replaces).then(|| now + PROBATION)
+            None
         };
         self.refuse_at = self.refuse_at.into_iter().chain(probation).min();
         let (reachable, told) = (Vec::new(), Bucket::new(now, TOLD));
@@ -435,8 +443,8 @@ impl Membership {
 
     /// The number of links to non-validators, except those on probation.
     fn non_validators(&self) -> usize {
-        let settled = self.neighbours.values().filter(|it| it.probation.is_none());
-        settled.filter(|it| !self.absentees.is_validator(it.peer)).count()
+        let settled = self.neighbours.values().filter(|neighbour| neighbour.probation.is_none());
+        settled.filter(|neighbour| !self.absentees.is_validator(neighbour.peer)).count()
     }
 
     /// Makes room for `peer`, if necessary by dropping the peer whose link `may_go` and has gone
@@ -454,18 +462,21 @@ impl Membership {
         }
         let is_reserved =
             self.reserves() && self.absentees.is_validator(peer) && self.non_validators() == 1;
-        let keeps = |it: &Neighbour| {
-            it.needs_link && now.since(it.useful) < USE
-                || is_reserved && !self.absentees.is_validator(it.peer)
+        let keeps = |neighbour: &Neighbour| {
+            neighbour.needs_link && now.since(neighbour.useful) < USE
+                || is_reserved && !self.absentees.is_validator(neighbour.peer)
         };
-        let neighbours = self.neighbours.iter().filter(|(_, it)| it.probation.is_none());
-        let may_go = neighbours.filter(|(_, it)| !keeps(it) && may_go(self, it));
+        let neighbours =
+            self.neighbours.iter().filter(|(_, neighbour)| neighbour.probation.is_none());
+        let may_go =
+            neighbours.filter(|(_, neighbour)| !keeps(neighbour) && may_go(self, neighbour));
         let mut candidates: Vec<(Time, LinkId)> =
-            may_go.map(|(link, it)| (it.useful, *link)).collect();
+            may_go.map(|(link, neighbour)| (neighbour.useful, *link)).collect();
         let Some(least) = candidates.iter().map(|(useful, _)| *useful).min() else { return false };
         candidates.retain(|(useful, _)| *useful == least);
         let chosen = self.rng.below(candidates.len() as u64) as usize;
-        let victim = self.neighbours.get(&candidates[chosen].1).expect("it is a neighbour").peer;
+        let (_, link) = candidates[chosen];
+        let victim = self.neighbours.get(&link).expect("it is a neighbour").peer;
         let links: Vec<LinkId> = self.links_to(victim).map(|(link, _)| link).collect();
         self.outputs.extend(links.into_iter().map(|link| Output::Close { link }));
         true
@@ -509,7 +520,7 @@ impl Membership {
         let refused: Vec<LinkId> = self
             .neighbours
             .iter()
-            .filter(|(_, it)| it.probation.is_some_and(|until| until <= now))
+            .filter(|(_, neighbour)| neighbour.probation.is_some_and(|until| until <= now))
             .map(|(link, _)| *link)
             .collect();
         for link in refused {
@@ -518,7 +529,7 @@ impl Membership {
             }
             self.outputs.push_back(Output::Close { link });
         }
-        self.refuse_at = self.neighbours.values().filter_map(|it| it.probation).min();
+        self.refuse_at = self.neighbours.values().filter_map(|neighbour| neighbour.probation).min();
     }
 
     fn exchange(&mut self) {

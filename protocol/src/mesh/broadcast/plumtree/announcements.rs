@@ -66,7 +66,10 @@ impl Plumtree {
     /// Whether this link's peer is a player with few links, whose messages have few other relays.
     pub(super) fn is_peripheral(&self, link: LinkId) -> bool {
         let edge = self.edges.get(&link);
-        edge.is_some_and(|it| it.index.is_none() && it.hears.as_slice().len() <= 1 + FEW_LINKS)
+        // A neighbourhood also lists the peer itself.
+        edge.is_some_and(|edge| {
+            edge.index.is_none() && edge.hears.as_slice().len() <= 1 + FEW_LINKS
+        })
     }
 
     /// Queues an announcement for a peer. An urgent one does not wait for the link's turn.
