@@ -25,7 +25,7 @@ impl Approvers {
 
     /// Whether the claimed signers of this epoch's rotation would suffice in `present`.
     pub(super) fn has_signers_in(&self, present: &Self, endorsed: &Endorsed) -> bool {
-        let signers = endorsed.by().filter_map(|it| self.validators.get(usize::from(it.0)));
+        let signers = endorsed.by().filter_map(|index| self.validators.get(usize::from(index.0)));
         signers.filter(|signer| present.validators.contains(signer)).count() >= present.needed
     }
 

@@ -79,6 +79,7 @@ impl NetworkKey {
     pub(crate) fn listed_at(&self) -> Option<Height> {
         let bytes = self.secret[RANDOM_BYTES..].strip_prefix(&HEIGHT_TAG)?;
         let height = bytes.iter().fold(0, |height, byte| (height << 8) | u64::from(*byte));
+        // A first key is wholly random, and may have the tag by chance.
         (self.version > 0).then_some(Height(height))
     }
 
@@ -93,7 +94,8 @@ impl NetworkKey {
     pub(super) fn supersede(&mut self, rival: &Self) {
         if self.listed_at() == rival.listed_at() && self.date() <= rival.date() {
             self.secret[REVISION_AT..RANDOM_BYTES - 1].copy_from_slice(&REVISION_TAG);
-            self.secret[RANDOM_BYTES - 1] = rival.date().1.saturating_add(1);
+            let (_, revision) = rival.date();
+            self.secret[RANDOM_BYTES - 1] = revision.saturating_add(1);
         }
     }
 

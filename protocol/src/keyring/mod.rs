@@ -271,7 +271,10 @@ impl Keyring {
     /// The member list of the key in use; `None` for a first key, or one that came with a ticket.
     pub(crate) fn members(&self) -> Option<impl Iterator<Item = PeerId>> {
         let rotation = &self.newest.as_ref()?.rotation;
-        (rotation.version == self.key()?.version()).then(|| rotation.members())
+        if rotation.version != self.key()?.version() {
+            return None;
+        }
+        Some(rotation.members())
     }
 
     /// Whether the key in use has a member list that this node has not seen.
@@ -488,6 +491,7 @@ impl Keyring {
             self.pending.insert(id, endorsed.clone());
             return Ok(self.follow(now, id, needed, key));
         }
+        // It may belong to a later epoch, in which the excluded member no longer validates.
         if self.present.is_left_out_of(rotation) {
             self.defer(received);
             return Err(Fault::Malformed);
@@ -515,7 +519,8 @@ impl Keyring {
     /// Holds a rotation until its validators are known. It keeps a supplement that arrived earlier.
     fn defer(&mut self, received: &Endorsed) {
         let network = self.present.context.network;
-        let held = self.unverified.as_ref().and_then(|it| it.split_supplement(&self.own, network));
+        let held =
+            self.unverified.as_ref().and_then(|held| held.split_supplement(&self.own, network));
         if held.is_none_or(|(held, _)| held != *received) {
             self.unverified = Some(received.clone());
         }
@@ -539,7 +544,8 @@ impl Keyring {
             *age == 0 && now < self.handover_until
                 || approvers.has_signers_in(&self.present, endorsed)
         };
-        let former = self.former.iter().enumerate().filter(has_authority).map(|(_, it)| it);
+        let former =
+            self.former.iter().enumerate().filter(has_authority).map(|(_, approvers)| approvers);
         let mut approver_sets = former.chain(&self.later);
         approver_sets
             .find(|approvers| approvers.has_endorsed(endorsed))
@@ -597,9 +603,9 @@ impl Keyring {
 
     /// Switches to a rotation's key, if it has enough endorsements.
     fn follow(&mut self, now: Time, id: Hash, needed: usize, key: Option<NetworkKey>) -> Heard {
-        let enough = |it: &&Endorsed| it.count() >= needed;
-        let Some(endorsed) = self.pending.get(&id).filter(enough).cloned() else {
-            return Heard::Pending;
+        let endorsed = match self.pending.get(&id) {
+            Some(endorsed) if endorsed.count() >= needed => endorsed.clone(),
+            Some(_) | None => return Heard::Pending,
         };
         let version = endorsed.rotation.version;
         self.newest = Some(endorsed);

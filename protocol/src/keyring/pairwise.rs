@@ -36,11 +36,13 @@ impl Keyring {
 
     fn pairwise_sealer(&self, peer: PeerId) -> Option<Sealer> {
         let shared = self.own.agree(CompressedEdwardsY(peer.0).decompress()?.to_montgomery());
+        // A key of small order gives this secret, which anybody can compute.
         if *shared == [0; 32] {
             return None;
         }
         let own = self.own.peer();
         let mut hasher = Hash::hasher("bitcraps 2026 pairwise key");
+        // The identities are sorted, so that both sides derive the same key.
         hasher.update(&own.min(peer).0).update(&own.max(peer).0).update(shared.as_slice());
         let key = NetworkKey::new(0, Hash::from(&mut hasher).0);
         let mut sealer = Sealer::new(&key, self.present.context.network);

@@ -191,8 +191,11 @@ impl Endorsed {
         let single = Rotation::make(key, network, &[member].into()).ok()?;
         let copies = [&self.rotation.copies[..], &single.copies[..], &single.copies[..]].concat();
         let rotation = Rotation { copies: List::new(copies).ok()?, ..self.rotation };
-        (single.one_time == rotation.one_time)
-            .then(|| Self { rotation, endorsements: self.endorsements.clone() })
+        // The one-time key is derived from `key`, so it differs if that is not this rotation's key.
+        if single.one_time != rotation.one_time {
+            return None;
+        }
+        Some(Self { rotation, endorsements: self.endorsements.clone() })
     }
 
     pub(crate) fn has_supplement(&self) -> bool {
@@ -205,8 +208,10 @@ impl Endorsed {
         keypair: &Keypair,
         network: NetworkId,
     ) -> Option<(Self, Option<NetworkKey>)> {
-        let split = self.rotation.copies.split_last_chunk::<2>();
-        let (listed, [copy, _]) = split.filter(|_| self.has_supplement())?;
+        if !self.has_supplement() {
+            return None;
+        }
+        let (listed, [copy, _]) = self.rotation.copies.split_last_chunk::<2>()?;
         let single = Rotation { copies: List::new([*copy].into()).ok()?, ..self.rotation };
         let key = single.open(keypair, network).filter(|key| single.is_of(key, network));
         let rotation = Rotation { copies: List::new(listed.to_vec()).ok()?, ..self.rotation };
