@@ -15,9 +15,9 @@ use crate::wire::Hash;
 
 /// Cached results that nodes share. By default there is no cache, and each node computes its own.
 #[derive(Clone, Default)]
-pub struct Shared(Option<Arc<Findings>>);
+pub struct Shared(Option<Arc<Caches>>);
 
-struct Findings {
+struct Caches {
     verdicts: Verdicts,
     /// A lock-free table in which a new entry replaces the old one. An entry is a tag, a coin and
     /// their checksum, so that one torn by concurrent writes counts as a miss.
@@ -46,7 +46,7 @@ impl Shared {
     /// Creates a cache for 2^16 verdicts, 2^10 coins and about a thousand other results.
     pub fn new() -> Self {
         let coins = (0..1 << 10).map(|_| [const { AtomicU64::new(0) }; 6]).collect();
-        Self(Some(Arc::new(Findings {
+        Self(Some(Arc::new(Caches {
             verdicts: Verdicts::with_room_for(16),
             coins,
             values: Default::default(),
@@ -134,11 +134,12 @@ impl Shared {
         let Some(known) = &self.0 else { return make() };
         let Hash(name) = name();
         let [index, tag, ..] = name.as_chunks::<8>().0 else { unreachable!("32 bytes") };
+        // Never zero, so that an empty slot is a miss.
         let tag = u64::from_le_bytes(*tag) | 1;
         let slot = &known.coins[u64::from_le_bytes(*index) as usize % known.coins.len()];
         let entry = slot.each_ref().map(|word| word.load(Ordering::Relaxed));
         let mut coin = [0; 32];
-        if entry[0] == tag && entry[5] == sum(&entry) {
+        if entry[0] == tag && entry[5] == checksum(&entry) {
             for (bytes, word) in coin.chunks_exact_mut(8).zip(&entry[1..5]) {
                 bytes.copy_from_slice(&word.to_le_bytes());
             }
@@ -149,13 +150,13 @@ impl Shared {
         for (word, bytes) in entry[1..5].iter_mut().zip(coin.as_chunks::<8>().0) {
             *word = u64::from_le_bytes(*bytes);
         }
-        entry[5] = sum(&entry);
+        entry[5] = checksum(&entry);
         slot.iter().zip(entry).for_each(|(word, value)| word.store(value, Ordering::Relaxed));
         coin
     }
 }
 
-fn sum(entry: &[u64; 6]) -> u64 {
+fn checksum(entry: &[u64; 6]) -> u64 {
     const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
     let add = |sum: u64, word: &u64| (sum.rotate_left(17) ^ word).wrapping_mul(FACTOR);
     entry[..5].iter().fold(0, add)

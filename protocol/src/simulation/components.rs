@@ -70,7 +70,7 @@ impl MempoolAccess<'_> {
 }
 
 fn ids(evicted: &[Evicted]) -> Vec<TransactionId> {
-    evicted.iter().map(|it| it.transaction.id()).collect()
+    evicted.iter().map(|entry| entry.transaction.id()).collect()
 }
 
 /// The keys of one member of a private network.
