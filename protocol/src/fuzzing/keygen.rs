@@ -38,7 +38,8 @@ pub fn keygen(bytes: &[u8]) {
         match choices.below(6) {
             0..=2 => {
                 let asleep = choices.below(1 << n);
-                ceremony.asleep = (0..n).filter(|it| asleep >> it & 1 == 1).map(index).collect();
+                ceremony.asleep =
+                    (0..n).filter(|member| asleep >> member & 1 == 1).map(index).collect();
                 ceremony.work();
             }
             3 => _ = ceremony.block(),

@@ -102,7 +102,7 @@ impl KeyringCluster {
     }
 
     fn endorse(&mut self, who: usize, choices: &mut Choices<'_>) {
-        let pending: Vec<Hash> = self.rings[who].pending().map(|it| it.id).collect();
+        let pending: Vec<Hash> = self.rings[who].pending().map(|rotation| rotation.id).collect();
         if pending.is_empty() {
             return;
         }
@@ -126,7 +126,8 @@ impl KeyringCluster {
         }
         let named = endorsed.is_for(&keypair(who).peer());
         assert_eq!(named, heard == Heard::Changed, "{who} has the key that is for it");
-        let members = (0..MEMBERS).filter(|it| endorsed.is_for(&keypair(*it).peer())).collect();
+        let members =
+            (0..MEMBERS).filter(|member| endorsed.is_for(&keypair(*member).peer())).collect();
         self.followed.insert(endorsed.id(), members);
     }
 
@@ -191,8 +192,11 @@ impl KeyringCluster {
             return;
         };
         let key = |who: usize| self.rings[who].key().map(|key| key.id(CONTEXT.network));
-        let keys: BTreeSet<_> =
-            members.iter().filter(|it| **it != HOSTILE).map(|it| key(*it)).collect();
+        let keys: BTreeSet<_> = members
+            .iter()
+            .filter(|member| **member != HOSTILE)
+            .map(|member| key(*member))
+            .collect();
         assert_eq!(keys.len(), 1, "the members of the newest have its key");
     }
 }

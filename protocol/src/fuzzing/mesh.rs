@@ -105,7 +105,7 @@ impl Scene {
 
     /// Broadcasts a new message, or repeats an old one.
     fn say(&mut self, author: usize, choices: &mut Choices<'_>) {
-        let own = self.said.iter().filter(|it| it.starts_with(&peer(author).0));
+        let own = self.said.iter().filter(|message| message.starts_with(&peer(author).0));
         let own: Vec<Bytes> = own.cloned().collect();
         let message = if own.is_empty() || !choices.rarely(3) {
             let length = choices.pick(&[10, 0, 1_000, 70_000]);
@@ -119,9 +119,9 @@ impl Scene {
         let lane = choices.pick(&[Lane::Votes, Lane::Transactions, Lane::Sync]);
         let number = self.said.len() as u64;
         let serial = choices.rarely(3).then_some(Serial { series: 0, number });
-        let (author_of, attempt) = (Some(peer(author)), Attempt(choices.below(2) as u8));
-        let (author_of, from) = (author_of.filter(|_| !choices.rarely(4)), None);
-        let input = Input::Broadcast { lane, author: author_of, serial, attempt, message, from };
+        let attempt = Attempt(choices.below(2) as u8);
+        let named = if choices.rarely(4) { None } else { Some(peer(author)) };
+        let input = Input::Broadcast { lane, author: named, serial, attempt, message, from: None };
         self.cluster.input(author, input);
     }
 

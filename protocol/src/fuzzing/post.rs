@@ -15,6 +15,13 @@ const STEPS: usize = 120;
 const MESSAGE_BYTES: usize = 4096;
 const SECOND: Duration = Duration::from_secs(1);
 
+/// A message that a node has accepted for sending.
+struct Sent {
+    from: usize,
+    to: usize,
+    words: String,
+}
+
 /// Fuzzes direct messages among four nodes in a ring. The input chooses which messages are lost,
 /// replayed to any node, modified, or replaced by arbitrary bytes.
 ///
@@ -38,7 +45,7 @@ pub fn post(bytes: &[u8]) {
     for from in 0..4 {
         let words = alloc::format!("at the end {from}");
         if cluster.try_to_say(from, (from + 2) % 4, &words).is_some() {
-            said.push((from, (from + 2) % 4, words));
+            said.push(Sent { from, to: (from + 2) % 4, words });
         }
     }
     cluster.run(SECOND * 60);
@@ -49,17 +56,13 @@ pub fn post(bytes: &[u8]) {
     }
 }
 
-fn step(
-    cluster: &mut DirectCluster,
-    choices: &mut Choices<'_>,
-    said: &mut Vec<(usize, usize, String)>,
-) {
+fn step(cluster: &mut DirectCluster, choices: &mut Choices<'_>, said: &mut Vec<Sent>) {
     match choices.below(9) {
         0 => {
             let (from, to) = (choices.index(4), choices.index(4));
             let words = alloc::format!("words {}", said.len());
             if from != to && cluster.try_to_say(from, to, &words).is_some() {
-                said.push((from, to, words));
+                said.push(Sent { from, to, words });
             }
         }
         1 => cluster.run(choices.millis(50)),
@@ -100,20 +103,20 @@ fn bring(
 fn handle(cluster: &mut DirectCluster, choices: &mut Choices<'_>, direct_message: DirectMessage) {
     let (to, side) = (choices.index(4), choices.index(2));
     let mut links = cluster.links.iter().filter(|((one, _), _)| *one == to);
-    let link = links.nth(side).map(|(_, names)| names.0);
+    let link = links.nth(side).map(|(_, (near, _))| *near);
     if let Some(link) = link {
         cluster.handle(to, Input::Received { link, direct_message });
     }
 }
 
-fn check_deliveries(cluster: &DirectCluster, said: &[(usize, usize, String)]) {
-    for (number, (by, from, words)) in cluster.delivered.iter().enumerate() {
-        let was_said = said.iter().any(|(author, to, text)| {
-            to == by && peer(*author) == *from && text.as_bytes() == words
+fn check_deliveries(cluster: &DirectCluster, said: &[Sent]) {
+    for (number, delivery) in cluster.delivered.iter().enumerate() {
+        let (by, from, words) = delivery;
+        let was_said = said.iter().any(|sent| {
+            sent.to == *by && peer(sent.from) == *from && sent.words.as_bytes() == words
         });
         assert!(was_said, "{by} received a message that was not sent");
-        let again = |it: &&(usize, _, _)| (it.0, it.1, &it.2) == (*by, *from, words);
-        assert!(!cluster.delivered[..number].iter().any(|it| again(&it)), "{by} heard it twice");
+        assert!(!cluster.delivered[..number].contains(delivery), "{by} heard it twice");
     }
     let arrived = cluster.ends.iter().filter(|(.., arrived)| *arrived).count();
     assert!(arrived <= cluster.delivered.len(), "what has arrived was heard");

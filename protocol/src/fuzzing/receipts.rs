@@ -23,7 +23,8 @@ static GENUINE: LazyLock<Vec<(Genesis, Vec<u8>)>> = LazyLock::new(|| {
     let (mut net, receipt) = one();
     let round = net.roll();
     let second = net.receipt(round, None);
-    let first_rules = [receipt, second].map(|it| (net.ledger.genesis.clone(), it.encode()));
+    let first_rules =
+        [receipt, second].map(|receipt| (net.ledger.genesis.clone(), receipt.encode()));
     let golden = GOLDEN.map(|(genesis, receipt)| {
         (Genesis::decode(genesis).expect("a golden genesis is valid"), receipt.to_vec())
     });
@@ -48,7 +49,10 @@ pub fn receipts(bytes: &[u8]) {
     assert_eq!(receipt.encode(), changed, "a receipt has one form");
     let verdict = receipt.verify(Trust::Genesis(&genesis), &Asked::default());
     if verdict.end.is_ok() {
-        assert!(GENUINE.iter().any(|(_, it)| *it == changed), "a changed receipt is accepted");
+        assert!(
+            GENUINE.iter().any(|(_, genuine)| *genuine == changed),
+            "a changed receipt is accepted"
+        );
     }
 }
 

@@ -215,8 +215,8 @@ impl Link {
                     let next = sender.delivered.len();
                     let which = match self.kind {
                         LinkKind::Stream => Some(next),
-                        LinkKind::Datagram => (0..sender.sealed.len()).find(|it| {
-                            sender.sealed[*it] == message && !sender.delivered.contains(it)
+                        LinkKind::Datagram => (0..sender.sealed.len()).find(|index| {
+                            sender.sealed[*index] == message && !sender.delivered.contains(index)
                         }),
                     };
                     let sealed = which.and_then(|which| sender.sealed.get(which));

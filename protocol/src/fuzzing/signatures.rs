@@ -77,7 +77,11 @@ fn accepted(bytes: &[u8]) -> usize {
             among(0, message, &signature),
             among(2, message, &signature),
         ];
-        assert_eq!(verdicts.map(|it| it.is_ok()), [expected; 4], "key {key:?}, {signature:?}");
+        assert_eq!(
+            verdicts.map(|verdict| verdict.is_ok()),
+            [expected; 4],
+            "key {key:?}, {signature:?}"
+        );
         expected
     };
     (0..MESSAGES).map(|message| [salt, message]).filter(is_valid).count()

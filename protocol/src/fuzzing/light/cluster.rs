@@ -162,6 +162,7 @@ impl LightCluster {
     /// Delivers frames until none is left.
     pub(crate) fn carry(&mut self) {
         loop {
+            // Not `&&`: both directions run in every round.
             let is_quiet = !self.execute() & !self.carry_in();
             if is_quiet {
                 return;
@@ -215,10 +216,10 @@ impl LightCluster {
                         Ok(Packet::AskRotation) => self.key_requests.push(link),
                         Ok(_) => {}
                         Err(_) => {
-                            if let Some(Ok(PushMessage::Subscribe(it))) =
+                            if let Some(Ok(PushMessage::Subscribe(subscription))) =
                                 PushMessage::decode(&message)
                             {
-                                self.subscriptions.insert(link, (it, 0));
+                                self.subscriptions.insert(link, (subscription, 0));
                             }
                         }
                     },

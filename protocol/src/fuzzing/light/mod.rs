@@ -45,7 +45,7 @@ const HOSTILE: u16 = 2;
 
 /// The four validators and a stranger. Cached, because deriving a public key is slow.
 static PEERS: LazyLock<[PeerId; 5]> =
-    LazyLock::new(|| [0, 1, 2, 3, 4].map(|it| keypair(it).peer()));
+    LazyLock::new(|| [0, 1, 2, 3, 4].map(|index| keypair(index).peer()));
 
 /// A network after one of its blocks.
 struct Moment {
@@ -67,7 +67,7 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
     let mut headers = BTreeSet::new();
     let (net, moments) = record(false, &mut headers);
     let (_, forgeries) = record(true, &mut BTreeSet::new());
-    let receipts = moments.iter().flat_map(|it| it.receipts.values().flatten());
+    let receipts = moments.iter().flat_map(|moment| moment.receipts.values().flatten());
     let receipts = receipts.map(|receipt| receipt.encode()).collect();
     History { net, true_and_false: [moments, forgeries], headers, receipts }
 });
@@ -106,11 +106,12 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
         for round in rounds.iter().copied() {
             for player in [None, Some(PEERS[1]), Some(PEERS[2])] {
                 let material = net.rolls.material(TABLE, round);
-                let receipt = material.and_then(|it| it.receipt(player)).map(|mut receipt| {
-                    let last = receipt.trail.last().copied().unwrap_or(receipt.header);
-                    receipt.finalization = net.sign_with(&last, signers);
-                    Box::new(receipt)
-                });
+                let receipt =
+                    material.and_then(|material| material.receipt(player)).map(|mut receipt| {
+                        let last = receipt.trail.last().copied().unwrap_or(receipt.header);
+                        receipt.finalization = net.sign_with(&last, signers);
+                        Box::new(receipt)
+                    });
                 receipts.insert((round, player), receipt.map_err(Unavailable::from));
             }
         }
@@ -126,7 +127,7 @@ impl Moment {
             let Query::Receipt { table, round, player } = request.subject else {
                 return Found::Headers;
             };
-            let receipt = self.receipts.get(&(round, player)).filter(|_| table == TABLE);
+            let receipt = if table == TABLE { self.receipts.get(&(round, player)) } else { None };
             match receipt.cloned().unwrap_or(Err(Unavailable::Unknown)) {
                 Ok(receipt) => Found::Receipt(receipt),
                 Err(reason) => Found::Nothing(reason),
@@ -165,14 +166,22 @@ struct Play {
     /// The index of the honest network's current state.
     newest: usize,
     honest: BTreeSet<LinkId>,
-    /// The pending queries, each with the height that was known at its start, and its deadline.
-    waiting: BTreeMap<RequestId, (Query, Height, crate::time::Time)>,
+    waiting: BTreeMap<RequestId, PendingQuery>,
     /// The highest height that the light node has known.
     height: Height,
     /// The height of the newest pushed entries.
     pushed: Height,
     kept: Option<Bytes>,
     proven: Vec<Proven>,
+}
+
+/// A query that the light node has not answered yet.
+#[derive(Debug)]
+struct PendingQuery {
+    query: Query,
+    /// The height that the light node knew when the query began.
+    height: Height,
+    deadline: crate::time::Time,
 }
 
 impl Play {
@@ -208,9 +217,9 @@ impl Play {
             0..=2 => {
                 let query = query(choices);
                 steps::step(format_args!("the user asks for {query:?}"));
-                let (until, height) = (self.cluster.now + QUERY_TIMEOUT, self.height);
+                let (deadline, height) = (self.cluster.now + QUERY_TIMEOUT, self.height);
                 if let Ok(id) = self.cluster.ask(query) {
-                    self.waiting.insert(id, (query, height, until));
+                    self.waiting.insert(id, PendingQuery { query, height, deadline });
                 }
             }
             3 => {
@@ -328,10 +337,10 @@ impl Play {
             match output {
                 LightOutput::Answer { question: request, answer } => {
                     let waited = self.waiting.remove(&request);
-                    let Some((query, height, until)) = waited else {
+                    let Some(PendingQuery { query, height, deadline }) = waited else {
                         panic!("{request:?} is answered once")
                     };
-                    assert!(self.cluster.now <= until, "{request:?} is answered in time");
+                    assert!(self.cluster.now <= deadline, "{request:?} is answered in time");
                     match answer {
                         Ok(proven) => self.check_proven(&query, height, proven),
                         Err(QueryError::Halted | QueryError::Full) => panic!("it goes on"),
@@ -354,8 +363,8 @@ impl Play {
         }
         assert!(follower.height() >= self.height, "it goes back");
         self.height = follower.height();
-        for (query, _, until) in self.waiting.values() {
-            assert!(self.cluster.now <= *until, "{query:?} is never answered");
+        for PendingQuery { query, deadline, .. } in self.waiting.values() {
+            assert!(self.cluster.now <= *deadline, "{query:?} is never answered");
         }
         assert_eq!(self.cluster.light.self_check(), Ok(()));
         let held = self.cluster.light.held();
@@ -368,7 +377,7 @@ impl Play {
             let height = header.height;
             assert!(height >= known, "it answers at height {height}, but knew height {known}");
             let root = header.commitments.state;
-            Self::moments().iter().find(move |it| it.header.commitments.state == root)
+            Self::moments().iter().find(move |moment| moment.header.commitments.state == root)
         };
         match (query, &proven) {
             (Query::Headers, Proven::Headers(header)) => _ = at(header),
@@ -408,7 +417,8 @@ impl Play {
         let receipt = Query::Receipt { table: TABLE, round, player: None };
         for query in [Query::Entry(key), receipt] {
             let id = self.cluster.ask(query).expect("there is room");
-            self.waiting.insert(id, (query, self.height, self.cluster.now + QUERY_TIMEOUT));
+            let deadline = self.cluster.now + QUERY_TIMEOUT;
+            self.waiting.insert(id, PendingQuery { query, height: self.height, deadline });
             while let Some((_, request)) = self.cluster.asked.pop_front() {
                 self.cluster.tell(link, Packet::Light(newest.answer(request)).encode());
             }

@@ -65,7 +65,7 @@ fn build(
     let mut answer = |query| {
         let request = Request { above: subscription.above, subject: query };
         let (mut answer, mut claims_unchanged) = (moment.answer(request), false);
-        match choices.as_deref_mut().map(|it| (it.below(6), it)) {
+        match choices.as_deref_mut().map(|choices| (choices.below(6), choices)) {
             Some((1, choices)) => bend(&mut answer, request, choices),
             Some((2, _)) => {
                 steps::detail(format_args!("with {query:?} said to be unchanged"));
@@ -89,7 +89,8 @@ fn build(
         }
     });
     let entries = List::new(entries.collect()).expect("one for each key");
-    let rolls = subscription.table.into_iter().flat_map(|table| (1..4).map(move |it| (table, it)));
+    let rolls =
+        subscription.table.into_iter().flat_map(|table| (1..4).map(move |round| (table, round)));
     let receipts = rolls.filter_map(|(table, round)| {
         let found = answer(Query::Receipt { table, round: Round(round), player: None }).0.found;
         if let Found::Receipt(receipt) = found { Some(*receipt) } else { None }

@@ -1,7 +1,7 @@
 //! The fuzz target `director`: the host's program, in scenes that need not follow from its actions.
 
-use alloc::collections::BTreeMap;
-use alloc::string::ToString as _;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::{BRANCHES, ROLLS, random_inputs};
@@ -97,13 +97,13 @@ impl Game {
                     .insert(key, Seat { line, has_bets: line != 0, is_page, ..Seat::default() });
             }
             (13, Some(table)) => _ = table.seats.remove(&key),
-            (14, Some(table)) => _ = table.removed.remove(&key) || table.removed.insert(key),
+            (14, Some(table)) => toggle(&mut table.removed, key),
             (15, Some(table)) => table.is_paused = !table.is_paused,
             (16, Some(table)) => {
                 [table.is_rolling, table.is_last_hand, table.is_closing] =
                     [2, 2, 4].map(|often| choices.rarely(often));
             }
-            (17 | 18, _) => _ = scene.offline.remove(&key) || scene.offline.insert(key),
+            (17 | 18, _) => toggle(&mut scene.offline, key),
             (19, _) => _ = scene.members.remove(&key),
             (20, _) => {
                 let (is_player, chips) = (!choices.rarely(4), choices.pick(&[500, 0]));
@@ -213,7 +213,13 @@ impl Host {
     }
 }
 
-fn choose_input(key: alloc::string::String, choices: &mut Choices<'_>) -> Input {
+fn toggle(keys: &mut BTreeSet<String>, key: String) {
+    if !keys.remove(&key) {
+        keys.insert(key);
+    }
+}
+
+fn choose_input(key: String, choices: &mut Choices<'_>) -> Input {
     let number = choices.pick(&[Some(1), Some(2), None, Some(0), Some(u32::MAX)]);
     match choices.below(12) {
         0 => Input::StartChosen,
