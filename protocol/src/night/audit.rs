@@ -128,8 +128,10 @@ impl Audit {
         self.has_all_rolls &= round == self.round;
         self.lacks_signed_roll &= round.is_none();
         self.round = round;
-        // A restore has undone these.
-        if round.is_some_and(|round| !self.rolls.split_off(&round).is_empty()) {
+        let Some(round) = round else { return };
+        // Only a restore can take the table back to a round whose roll is known.
+        let undone = self.rolls.split_off(&round);
+        if !undone.is_empty() {
             self.score_again();
         }
     }
@@ -184,6 +186,7 @@ impl Audit {
         let mut alarms = Vec::from_iter(conflict.map(|change| Alarm::Conflict { change }));
         alarms.extend(self.differences.iter().cloned());
         let mut claims = self.rulings(witness, &mut alarms);
+        // A closed table has no round to catch up with, so only the last come-out shows the end.
         let is_up_to_date =
             self.own.is_over() || self.own.next_roll >= self.round.or(Some(u64::MAX));
         // The host must not get its own scores shown by signing rolls that do not exist.
@@ -269,6 +272,7 @@ impl Audit {
         }
         let latest = self.dossier.latest();
         let change = self.dossier.superseded().and_then(|earlier| latest.change_from(earlier));
+        // A change that is already reported as a conflict is not listed twice.
         if has_no_alarm || change != self.dossier.conflict() {
             claims.extend(change.map(|change| Claim::Changed { change }));
         }
@@ -359,7 +363,10 @@ fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {
     let players = BTreeSet::from_iter(signed.keys().chain(own.scores.keys()));
     let wrong = players.into_iter().filter_map(|player| {
         let (signed, computed) = (signed.get(player).copied(), own.scores.get(player).copied());
-        (signed != computed).then(|| Alarm::WrongScore { player: player.clone(), signed, computed })
+        if signed == computed {
+            return None;
+        }
+        Some(Alarm::WrongScore { player: player.clone(), signed, computed })
     });
     let mut alarms = Vec::from_iter(wrong);
     if record.played != own.played {

@@ -73,6 +73,7 @@ impl Dossier {
     /// Returns the point in which two records prove that the host has lied.
     pub fn conflict(&self) -> Option<Change> {
         let [earlier, later] = self.conflict.as_deref()?;
+        // In the wrong order, two honest records would look like a conflict.
         if earlier.order() > later.order() {
             return None;
         }
@@ -81,7 +82,9 @@ impl Dossier {
 
     /// Returns the earlier of the two records in a [conflict](Self::conflict).
     pub(super) fn contradicted(&self) -> Option<&Record> {
-        let [earlier, _] = self.conflict().and(self.conflict.as_deref())?;
+        // A stored pair counts only if it really is a conflict.
+        self.conflict()?;
+        let [earlier, _] = self.conflict.as_deref()?;
         Some(earlier.record())
     }
 

@@ -35,10 +35,14 @@ pub struct Place {
 /// a score, the scores decide, and only players with one can win.
 pub fn rank(players: &[Contestant]) -> Vec<Place> {
     let mut order = Vec::from_iter(players.iter().enumerate());
+    // The sort is stable, so players without a score stay in the order of their winnings.
     order.sort_by_key(|(_, player)| Reverse((player.score, &player.roll_off)));
     let is_scored = players.iter().any(|player| player.score.is_some());
     let is_tie = |one: &Contestant, other: &Contestant| {
-        one.score.ok_or(one.net) == other.score.ok_or(other.net) && one.roll_off == other.roll_off
+        // Net winnings matter only between players without a score.
+        let has_same_result =
+            one.score == other.score && (one.score.is_some() || one.net == other.net);
+        has_same_result && one.roll_off == other.roll_off
     };
     let mut places = Vec::new();
     let mut next_place = 1;

@@ -199,8 +199,11 @@ impl NightPlan {
         let first_buy_in = equal_chips.unwrap_or(game.link_buy_in());
         let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in(), first_buy_in));
         let has_terms = lobby.is_some() || equal_chips.is_some() || tournament.is_some();
-        let plan = Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
-            .or_else(|| has_terms.then(Self::default))?;
+        let plan = match Self::with_breaks(plan, &texts, lines.len() >= chat::LINES) {
+            Some(plan) => plan,
+            None if has_terms => Self::default(),
+            None => return None,
+        };
         Some(Self { lobby: lobby == Some(true), equal_chips, tournament, offline, ..plan })
     }
 
@@ -224,7 +227,10 @@ impl NightPlan {
         let Some(latest) = texts.iter().find(|text| [BREAKS_OFF, BREAKS_ON].contains(text)) else {
             return plan;
         };
-        let plan = plan.or_else(|| (!is_truncated).then(Self::default))?;
+        if plan.is_none() && is_truncated {
+            return None;
+        }
+        let plan = plan.unwrap_or_default();
         Some(Self { breaks_off: *latest == BREAKS_OFF, ..plan })
     }
 
@@ -246,6 +252,7 @@ impl NightPlan {
                 }
             }
         }
+        // The loop skips words and unknown parts, so only a round trip proves the text valid.
         (plan.notice() == text).then_some(plan)
     }
 }

@@ -118,6 +118,7 @@ fn first_that_fits(mut notices: impl Iterator<Item = String>, fallback: &str) ->
 }
 
 pub(super) fn parse_number<T: FromStr>(text: &str) -> Option<T> {
+    // `parse` accepts a plus sign, which no notice has.
     if text.starts_with('+') { None } else { text.parse().ok() }
 }
 

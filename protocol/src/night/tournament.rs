@@ -268,6 +268,7 @@ impl Tournament {
     }
 
     fn score_roll(&mut self, turns: &BTreeMap<String, Turn>, is_come_out: bool) {
+        // A player who enters during a point has missed its come-out too.
         let entry = self.entry(self.played + u32::from(!is_come_out));
         for key in turns.keys() {
             if self.scores.len() < MAX_PLAYERS && !self.scores.contains_key(key) {

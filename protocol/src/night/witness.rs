@@ -78,8 +78,10 @@ impl SeatWitness {
 
     /// Notes that one such operation for `round` is in the block at `height`.
     pub fn note_final(&mut self, round: u64, height: Height) {
-        if let Some(pending) = self.pending.iter_mut().find(|pending| **pending == (round, None)) {
-            pending.1 = Some(height);
+        if let Some((_, included)) =
+            self.pending.iter_mut().find(|pending| **pending == (round, None))
+        {
+            *included = Some(height);
         }
     }
 

@@ -98,6 +98,7 @@ impl Director {
         is_fair: bool,
     ) -> Result<(), ChoiceError> {
         check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
+        // The first roll fixes the kind of night, but repeating the same choice is no error.
         let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
         if table.is_some_and(has_begun) && !self.has_tournament(come_outs, is_fair) {
             return Err(ChoiceError::NightHasBegun);

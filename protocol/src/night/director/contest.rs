@@ -64,8 +64,12 @@ impl Contest {
             contest.equal_chips = level;
             for (key, stack) in stacks {
                 let now = scene.members.get(&key).map_or(0, brought);
-                contest.head_starts.extend((now > stack).then(|| (key.clone(), now - stack)));
-                contest.brought.extend(level.map(|level| (key, stack.min(level))));
+                if now > stack {
+                    contest.head_starts.insert(key.clone(), now - stack);
+                }
+                if let Some(level) = level {
+                    contest.brought.insert(key, stack.min(level));
+                }
             }
         }
         contest
@@ -142,7 +146,10 @@ impl Contest {
         let top_ups = present(scene).filter_map(|(key, member)| {
             let owed = self.equal_chips?.saturating_sub(*self.brought.get(key)?);
             let amount = owed.saturating_sub(member.bought_in);
-            (amount > 0).then(|| Action::TopUp { player: key.clone(), amount })
+            if amount == 0 {
+                return None;
+            }
+            Some(Action::TopUp { player: key.clone(), amount })
         });
         top_ups.collect()
     }
@@ -175,10 +182,10 @@ impl Contest {
         let played = || results.closed.iter().flatten().filter_map(|(key, _)| stacks.get(key));
         let level = played().copied().fold(scene.buy_in.max(scene.link_buy_in), u64::max);
         let cost = played().map(|stack| level - stack).fold(0, u64::saturating_add);
-        if !equal_chips || cost <= scene.host_chips / 2 {
-            return Ok(Carryover { level: equal_chips.then_some(level), stacks });
+        if equal_chips && cost > scene.host_chips / 2 {
+            return Err(ChoiceError::TooFewChips { level, cost });
         }
-        Err(ChoiceError::TooFewChips { level, cost })
+        Ok(Carryover { level: equal_chips.then_some(level), stacks })
     }
 }
 

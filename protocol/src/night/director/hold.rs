@@ -65,6 +65,7 @@ impl Director {
             tonight.is_hold_over = false;
             return Some(Action::Pause);
         };
+        // The pause of a new break has not been submitted yet.
         if !table.is_paused {
             return Some(Action::Pause);
         }

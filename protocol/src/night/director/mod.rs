@@ -227,7 +227,9 @@ impl Director {
         if let Some(rolls) = changed(options.rolls, before.rolls) {
             self.settings.rolls = Some(rolls);
         }
-        self.settings.rebuys = changed(options.rebuys, before.rebuys).or(self.settings.rebuys);
+        if let Some(rebuys) = changed(options.rebuys, before.rebuys) {
+            self.settings.rebuys = Some(rebuys);
+        }
         let kind = (options.tournament, options.is_fair);
         if options.tournament.is_some() && kind != (before.tournament, before.is_fair) {
             (self.settings.tournament, self.settings.is_fair) = kind;
@@ -245,7 +247,9 @@ impl Director {
         // The record must not change without its revision, even if the choice is refused.
         self.revise();
         let mut actions = Vec::from_iter(self.apply(scene, input)?);
-        if let Some(table) = scene.table.as_ref().filter(|table| !table.is_closing) {
+        if let Some(table) = &scene.table
+            && !table.is_closing
+        {
             actions.extend(self.prepare_tournament(scene, table));
             actions.extend(self.follow_goal(table));
             actions.extend(self.follow_hold(scene, table));
@@ -322,6 +326,7 @@ impl Director {
     /// Drops the `count` oldest results, which the driver has stored elsewhere.
     #[doc(hidden)]
     pub fn drop_results(&mut self, count: usize) {
+        // The last earlier night stays, because its record may still have to be signed.
         self.earlier.drain(..count.min(self.earlier.len().saturating_sub(1)));
     }
 
@@ -446,6 +451,7 @@ impl Director {
         let Tonight { results: ended, recording, .. } =
             core::mem::replace(&mut self.tonight, tonight);
         self.previous = recording;
+        // Before its first night, the director has only empty results.
         if ended != NightResults::default() {
             self.earlier.push_back(ended);
         }
@@ -568,10 +574,11 @@ impl Director {
         plan.tournament = self.tournament().cloned();
         plan.offline.clone_from(&scene.offline);
         // Older clients know no tournament, but can be told that there are no re-buys.
-        let rebuys = self.tournament().map(|_| 0).or(self.settings.rebuys);
+        let rebuys = if self.tournament().is_some() { Some(0) } else { self.settings.rebuys };
         plan.rebuys = rebuys.map(|limit| RebuyLimit::new(limit, scene.buy_in, first_buy_in));
         plan.hold = self.tonight.hold.clone();
-        plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
+        plan.next_break =
+            if scene.table.is_some() { Some(self.tonight.next_break.clone()) } else { None };
         plan.breaks_off = scene.breaks_off;
         plan
     }

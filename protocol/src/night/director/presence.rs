@@ -81,8 +81,13 @@ impl Presence {
         });
         self.seats = seats;
         for (key, deadline) in &mut self.deadlines {
+            // A link without heartbeats has the age `None`, which is below any timeout.
             let is_present = linked.get(key).is_some_and(|age| *age < Some(HEARTBEAT_TIMEOUT));
-            *deadline = (!is_present).then(|| deadline.unwrap_or(now + GRACE));
+            if is_present {
+                *deadline = None;
+            } else if deadline.is_none() {
+                *deadline = Some(now + GRACE);
+            }
         }
         self.awaited.retain(|key| self.deadlines.get(key).is_some_and(Option::is_some));
         let offline =

@@ -107,7 +107,8 @@ impl Director {
     /// Returns the records to sign: those of the latest night and of the one before it.
     pub fn records(&self, host: PeerId) -> impl Iterator<Item = Record> {
         let previous = self.previous.as_ref().zip(self.earlier.back());
-        let tonight = self.tonight.recording.as_ref().zip(Some(&self.tonight.results));
+        let tonight =
+            self.tonight.recording.as_ref().map(|recording| (recording, &self.tonight.results));
         let nights = previous.into_iter().chain(tonight).filter(|(own, _)| own.revision > 0);
         nights.filter_map(move |(recording, results)| recording.record(host, results))
     }
@@ -216,7 +217,8 @@ impl Director {
 
     /// Gives each record that has changed a new revision. A night in its lobby has none yet.
     pub(super) fn revise(&mut self) {
-        if let Some((recording, results)) = self.previous.as_mut().zip(self.earlier.back())
+        if let Some(recording) = &mut self.previous
+            && let Some(results) = self.earlier.back()
             && recording.revision > 0
         {
             recording.revise(results);
@@ -235,7 +237,8 @@ impl Director {
             return;
         }
         let previous = self.previous.as_mut().zip(self.earlier.back());
-        let tonight = self.tonight.recording.as_mut().zip(Some(&self.tonight.results));
+        let tonight =
+            self.tonight.recording.as_mut().map(|recording| (recording, &self.tonight.results));
         for (recording, results) in previous.into_iter().chain(tonight) {
             if let Some(Tournament { has_ended: false, next_roll: Some(roll), .. }) =
                 results.tournament
@@ -273,14 +276,19 @@ impl Director {
 
     /// Returns the round of the latest night's table, unless it has closed.
     fn open_round(&self, scene: &Scene) -> Option<u64> {
-        let table = scene.table.as_ref()?;
-        self.is_tonight(scene).then_some(table.round)
+        if !self.is_tonight(scene) {
+            return None;
+        }
+        Some(scene.table.as_ref()?.round)
     }
 
     /// Returns the tournament of the night before, if the next began before its rolls were scored.
     fn unfinished(&mut self) -> Option<(&mut Recording, &mut Tournament)> {
         let tournament = self.earlier.back_mut()?.tournament.as_mut()?;
-        self.previous.as_mut().zip((!tournament.has_ended).then_some(tournament))
+        if tournament.has_ended {
+            return None;
+        }
+        Some((self.previous.as_mut()?, tournament))
     }
 
     /// Returns the tournament of the wanted roll.
@@ -385,6 +393,7 @@ impl Recording {
             // The new restart must account for all that the oldest did.
             roll = roll.min(self.restarts.remove(0).roll);
         }
+        // The clock may repeat a value, but ids must be unique.
         let mut id = now_ms;
         while self.restarts.iter().any(|restart| restart.id == id) {
             id = id.wrapping_add(1);
@@ -401,6 +410,7 @@ impl Recording {
     }
 
     fn revise(&mut self, results: &NightResults) {
+        // The hash only detects changes, so any key can stand for the host.
         let Some(record) = self.record(PeerId([0; 32]), results) else { return };
         let Hash([first, second, third, fourth, ..]) =
             Hash::of("bitcraps 2026 night revision", &Record { revision: 0, ..record });
@@ -414,6 +424,7 @@ impl Recording {
     /// Makes the next revision higher than this one, because nodes keep the highest.
     const fn pass(&mut self, revision: u64) {
         if self.revision <= revision {
+            // Clearing the hash makes the next `revise` see a change.
             (self.revision, self.content) = (revision, 0);
         }
     }

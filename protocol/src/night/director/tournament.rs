@@ -133,7 +133,10 @@ pub(super) fn stakes(tournament: &Tournament, scene: &Scene, table: &Table) -> V
             stake.saturating_sub(member.chips).min(budget.saturating_sub(member.bought_in));
         let is_broke = amount > 0 && tournament.limit(key) == stake;
         let is_due = is_broke && member.is_player && table.seated(key).is_some();
-        is_due.then(|| Action::TopUp { player: key.clone(), amount })
+        if !is_due {
+            return None;
+        }
+        Some(Action::TopUp { player: key.clone(), amount })
     });
     payments.collect()
 }

@@ -32,7 +32,7 @@ const KINDS: [(AwardKind, u64); 9] = [
 pub struct Award {
     /// The player's key.
     pub key: String,
-    /// What it is for.
+    /// The kind of award.
     #[serde(rename = "type")]
     pub kind: AwardKind,
     /// The figure that its type names.

@@ -154,11 +154,10 @@ impl Tournament {
             ..Contestant::default()
         });
         let contestants = Vec::from_iter(contestants);
-        let standings = rank(&contestants).into_iter().map(|place| Standing {
-            key: rows[place.index].0.clone(),
-            result: *rows[place.index].1,
-            place: place.place,
-            roll_off: contestants[place.index].roll_off.clone(),
+        let standings = rank(&contestants).into_iter().map(|place| {
+            let (key, result) = rows[place.index];
+            let roll_off = contestants[place.index].roll_off.clone();
+            Standing { key: key.clone(), result: *result, place: place.place, roll_off }
         });
         let mut standings = Vec::from_iter(standings);
         standings.sort_by_key(|row| row.place.is_none());

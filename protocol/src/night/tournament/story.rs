@@ -1,5 +1,5 @@
-//! What a tournament's rolls meant for its players: the latest roll's news, each player's totals,
-//! and the awards (`docs/nights.md`, The story). None of it affects a score.
+//! A tournament's commentary: the latest roll's news, each player's totals, and the awards
+//! (`docs/nights.md`, The story). None of it affects a score.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
