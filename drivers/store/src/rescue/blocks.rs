@@ -34,6 +34,14 @@ pub(super) struct Splice<'a> {
     journal: Option<PathBuf>,
 }
 
+/// A splice that could replace the journal.
+struct Candidate<'a> {
+    splice: Splice<'a>,
+    height: Height,
+    /// The number of the journal's blocks that the splice lacks.
+    lost_blocks: u64,
+}
+
 /// Searches the game's journals and `catalogs`. Returns `None` if the journal has nothing to gain.
 pub(super) fn find<'a>(
     data_dir: &DataDir,
@@ -43,8 +51,10 @@ pub(super) fn find<'a>(
 ) -> Result<Option<(Effect, Source<'a>)>, Unusable> {
     let directory = journal::directory(data_dir.directory());
     let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-    if let Some(origin) = journal::origin(&directory)?.filter(|found| *found != origin) {
-        return Err(JournalError::Foreign { path: directory, origin }.into());
+    if let Some(found) = journal::origin(&directory)?
+        && found != origin
+    {
+        return Err(JournalError::Foreign { path: directory, origin: found }.into());
     }
     let repair = Repair::plan(data_dir, Some(genesis), None)?;
     let (mut height, mut lost_blocks) = (repair.height(), repair.lost_blocks);
@@ -53,11 +63,11 @@ pub(super) fn find<'a>(
     let mut source = is_useful.then(|| Source::Journal(Box::new(repair)));
     for catalog in catalogs.iter_mut() {
         known = known.max(catalog.height());
-        if let Some((splice, last, lost)) = Splice::find(catalog, keypair, &directory)?
-            && last > height
+        if let Some(candidate) = Splice::find(catalog, keypair, &directory)?
+            && candidate.height > height
         {
-            (height, lost_blocks) = (last, lost);
-            source = Some(Source::Backups(Box::new(splice)));
+            (height, lost_blocks) = (candidate.height, candidate.lost_blocks);
+            source = Some(Source::Backups(Box::new(candidate.splice)));
         }
         for error in catalog.unreadable.drain(..) {
             let claimed = claimed_height(&error).unwrap_or_default();
@@ -101,13 +111,13 @@ pub(super) fn find<'a>(
 }
 
 impl<'a> Splice<'a> {
-    /// Finds the highest intact backup that does not contradict the journal at `directory`. Returns
-    /// it with its height, and the number of that journal's blocks that it lacks.
+    /// Finds the highest intact backup that does not contradict the journal at `directory`.
     fn find(
         catalog: &mut Catalog<'a>,
         keypair: &'a Keypair,
         directory: &Path,
-    ) -> Result<Option<(Self, Height, u64)>, Unusable> {
+    ) -> Result<Option<Candidate<'a>>, Unusable> {
+        // A backup can stand alone, or be continued by the journal or by one that was moved aside.
         let mut journals = vec![None, Some(directory.to_owned())];
         journals.extend(Aside::Damaged.list(directory)?.into_iter().map(Some));
         for last in catalog.ranked() {
@@ -117,12 +127,12 @@ impl<'a> Splice<'a> {
                 Err(error) => return Err(error),
             };
             let (target, origin) = (catalog.target, last.origin);
-            let mut best = None;
+            let mut best: Option<Candidate<'a>> = None;
             for journal in journals.iter().cloned() {
                 let splice = Self { target, chain: chain.clone(), origin, keypair, journal };
                 let (height, loss) = splice.compare(directory)?;
-                if !loss.is_fork && best.as_ref().is_none_or(|(_, highest, _)| height > *highest) {
-                    best = Some((splice, height, loss.blocks));
+                if !loss.is_fork && best.as_ref().is_none_or(|best| height > best.height) {
+                    best = Some(Candidate { splice, height, lost_blocks: loss.blocks });
                 }
             }
             if best.is_some() {
@@ -138,6 +148,7 @@ impl<'a> Splice<'a> {
         let loss = self.visit(|records| {
             let mut blocks = tips(records).inspect(|tip| height = tip.height);
             let loss = Loss::of(directory, self.origin, blocks.by_ref());
+            // The comparison may stop early, but the height is that of the last block.
             blocks.for_each(drop);
             loss
         })??;

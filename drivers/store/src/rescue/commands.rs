@@ -178,6 +178,7 @@ impl Guide<'_> {
         }
         if existing == ExistingKey::SetAside && set_aside::is_possible(self.data_dir) {
             let aside = set_aside::run(self.data_dir, false)?;
+            // The import takes the lock itself.
             drop(lock);
             return Ok((import()?, Some(aside)));
         }
@@ -185,9 +186,10 @@ impl Guide<'_> {
             return Err(refusal("another key", self.import_choices(existing)));
         }
         if had_identity && existing != ExistingKey::Replace {
-            let step = match own.is_sealed {
-                true => self.locked_out(),
-                false => self.shell.step(Purpose::SeeNextStep, Command::Status),
+            let step = if own.is_sealed {
+                self.locked_out()
+            } else {
+                self.shell.step(Purpose::SeeNextStep, Command::Status)
             };
             return Err(refusal("this key", step));
         }
@@ -213,5 +215,9 @@ fn replace_damaged(
     let aside = files::unused(path, |number| format!(".damaged-{number}"));
     Lock::check(home)?;
     files::rename(path, &aside).map_err(failed)?;
-    import().or_else(|error| files::rename(&aside, path).map_err(failed).and(Err(error)))
+    let imported = import();
+    if imported.is_err() {
+        files::rename(&aside, path).map_err(failed)?;
+    }
+    imported
 }

@@ -32,10 +32,11 @@ impl Guide<'_> {
 
     /// Repeats that note's step when such a `host` stops, if nobody has joined.
     pub fn unjoined_note(&self) -> Option<Message> {
-        (is_game(self.data_dir) && set_aside::is_unjoined(self.data_dir)).then(|| {
-            Message::from("note: nobody has joined this new game.")
-                .and(self.import_step(Purpose::LeaveWrongGame))
-        })
+        if !is_game(self.data_dir) || !set_aside::is_unjoined(self.data_dir) {
+            return None;
+        }
+        let note = Message::from("note: nobody has joined this new game.");
+        Some(note.and(self.import_step(Purpose::LeaveWrongGame)))
     }
 
     /// Returns the steps for a `place` whose identity, that of `peer`, cannot be unsealed.
@@ -132,11 +133,12 @@ impl Guide<'_> {
 
     /// Returns the alternatives to an import that was refused, because another key is here.
     pub(super) fn import_choices(&self, tried: ExistingKey) -> Message {
-        let here = match set_aside::is_possible(self.data_dir) {
-            true => {
-                self.shell.step(Purpose::SetGameAside, Command::ImportKey(ExistingKey::SetAside))
-            }
-            false => (tried == ExistingKey::SetAside).then_some(STAYS).into(),
+        let here = if set_aside::is_possible(self.data_dir) {
+            self.shell.step(Purpose::SetGameAside, Command::ImportKey(ExistingKey::SetAside))
+        } else if tried == ExistingKey::SetAside {
+            Message::from(STAYS)
+        } else {
+            Message::default()
         };
         here.and(
             self.new_sibling()

@@ -165,7 +165,10 @@ fn network_files(data_dir: &DataDir) -> Vec<&'static str> {
 
 /// Records `place` if the game's target is absent. Returns a warning, since it may be an old copy.
 fn follow_disk(data_dir: &DataDir, place: &str) -> Option<Message> {
-    let last = remembered(data_dir).filter(|last| markers::is_absent(last))?;
+    let last = remembered(data_dir)?;
+    if !markers::is_absent(&last) {
+        return None;
+    }
     let warning = match markers::remember_target(data_dir, Path::new(place)) {
         Err(error) => error.to_string(),
         Ok(()) => format!(

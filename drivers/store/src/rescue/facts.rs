@@ -24,7 +24,7 @@ pub(super) type Snapshot = (Rank, Attachment);
 pub(super) struct Facts {
     /// The game's encoded genesis.
     pub(super) genesis: Vec<u8>,
-    /// What has to make room for the game. The other facts describe the directory without it.
+    /// The game or network that must make room. The other facts describe the directory without it.
     pub(super) occupant: Option<Occupant>,
     /// The directory's files that can be read, and those that exist but cannot.
     pub(super) files: Attachment,
@@ -122,7 +122,7 @@ pub(super) struct Basis {
     pub(super) target: Option<String>,
 }
 
-/// The arguments of `game restore`, and what they lead to.
+/// The arguments of `game restore`, and the facts that follow from them.
 #[derive(Default)]
 pub(super) struct Options {
     /// The secrets in `--link`.
@@ -201,7 +201,12 @@ impl Survey {
     /// Returns the problem that the journal has, if the claims of the backups are true.
     pub(super) fn symptom(&self) -> Option<Problem> {
         let journal = &self.facts.journal;
-        let lag = if journal.height == Height(0) { Problem::Empty } else { Problem::Behind };
-        journal.problem.or((journal.height < self.claimed_height).then_some(lag))
+        if journal.problem.is_some() {
+            return journal.problem;
+        }
+        if journal.height >= self.claimed_height {
+            return None;
+        }
+        Some(if journal.height == Height(0) { Problem::Empty } else { Problem::Behind })
     }
 }

@@ -246,9 +246,11 @@ impl Guide<'_> {
                     .and(self.take_back_steps(Purpose::TakeBackExport, source))
             }
             (Remedy::ImportGame, _) => {
-                let take_back = || self.take_back_steps(Purpose::TakeBackImport, source);
-                step(Purpose::RepeatImport, Command::ImportGame)
-                    .and(Move::can_take_back(self.data_dir).then(take_back))
+                let mut steps = step(Purpose::RepeatImport, Command::ImportGame);
+                if Move::can_take_back(self.data_dir) {
+                    steps.push(self.take_back_steps(Purpose::TakeBackImport, source));
+                }
+                steps
             }
         }
     }
@@ -278,7 +280,9 @@ impl Guide<'_> {
             }
             _ => "This validator votes once its peers have reported how far it had voted.",
         }));
-        if let Some(place) = self.omitted_target(source).filter(|place| markers::is_absent(place)) {
+        if let Some(place) = self.omitted_target(source)
+            && markers::is_absent(&place)
+        {
             steps.push(format!("Connect the disk with {} first.", line(&place)));
         }
         let mut command = self.start_command(start, source);
@@ -292,9 +296,10 @@ impl Guide<'_> {
             );
             command.peers = Some("HOST:PORT".into());
         }
-        let purpose = match markers::is_privacy_unknown(self.data_dir) {
-            true => Purpose::ContinueIfPublic,
-            false => Purpose::Continue,
+        let purpose = if markers::is_privacy_unknown(self.data_dir) {
+            Purpose::ContinueIfPublic
+        } else {
+            Purpose::Continue
         };
         steps.push(self.shell.step(purpose, Command::Start(command)));
         // A `host` in an empty directory founds such a game, also by mistake.
@@ -334,9 +339,10 @@ impl Guide<'_> {
             Some(Problem::Damaged) => self.shell.step(Purpose::SetJournalAside, Command::Repair),
             _ => node(Purpose::FetchFromPeers, false).and(node(Purpose::GiveUpChips, true)),
         };
-        let purpose = match problem == Some(Problem::NotRestored) {
-            true => Purpose::RestoreHostedGame,
-            false => Purpose::NameOtherSource,
+        let purpose = if problem == Some(Problem::NotRestored) {
+            Purpose::RestoreHostedGame
+        } else {
+            Purpose::NameOtherSource
         };
         Message::from(connect)
             .and(restore(purpose, Argument::AnyTarget))
@@ -347,11 +353,10 @@ impl Guide<'_> {
     /// Returns the doubts that a restore has left about the network's keys.
     pub(super) fn key_warnings(&self) -> impl Iterator<Item = Message> {
         let unreadable = self.data_dir.has_unreadable_keys().then(|| {
-            let advice = match self.data_dir.awaits_restored_keys() {
-                true => "It was interrupted: repeat it, and do not delete that file",
-                false => {
-                    "If they are newer than the backups, move them back; otherwise delete that file"
-                }
+            let advice = if self.data_dir.awaits_restored_keys() {
+                "It was interrupted: repeat it, and do not delete that file"
+            } else {
+                "If they are newer than the backups, move them back; otherwise delete that file"
             };
             format!(
                 "a restore could not read the network's keys, and moved them to `{}` in {}. \
@@ -364,15 +369,16 @@ impl Guide<'_> {
     }
 
     pub(super) fn unknown_privacy_warning(&self) -> Option<Message> {
-        markers::is_privacy_unknown(self.data_dir).then(|| {
-            let cause = "the game was restored from backups without their `.files`, which hold a \
-                         private game's keys, so it runs as a public one.";
-            Message::from(cause).and(self.privacy_remedies()).and(format!(
-                "If it was always public, delete the file `{}` in {} to end this warning.",
-                layout::PRIVACY_UNKNOWN,
-                self.home()
-            ))
-        })
+        if !markers::is_privacy_unknown(self.data_dir) {
+            return None;
+        }
+        let cause = "the game was restored from backups without their `.files`, which hold a \
+                     private game's keys, so it runs as a public one.";
+        Some(Message::from(cause).and(self.privacy_remedies()).and(format!(
+            "If it was always public, delete the file `{}` in {} to end this warning.",
+            layout::PRIVACY_UNKNOWN,
+            self.home()
+        )))
     }
 
     pub(super) fn privacy_remedies(&self) -> Message {
@@ -439,8 +445,11 @@ impl Guide<'_> {
         }
         let source = source.filter(|place| !markers::is_local(self.data_dir, place));
         let last = remembered(self.data_dir);
-        let present = last.clone().filter(|place| markers::is_present(place));
-        present.or(source.map(markers::full_place)).or(last)
+        if last.as_deref().is_some_and(markers::is_present) {
+            return last;
+        }
+        // The disk may be mounted elsewhere now, so the source of the restore comes first.
+        source.map(markers::full_place).or(last)
     }
 
     /// Returns whether the command has a target, or `--backup off`.

@@ -91,6 +91,7 @@ impl<'a> Restorer<'a> {
         let unwanted = set_aside::networks(self.data_dir);
         let is_wanted = |origin: Origin| fits(origin) && !unwanted.contains(&origin.network);
         match backed_up_genesis(&self.targets(), keypair, is_wanted)? {
+            // A game that was set aside is the last resort.
             None if !unwanted.is_empty() => backed_up_genesis(&self.targets(), keypair, fits),
             found => Ok(found),
         }
@@ -171,7 +172,9 @@ impl<'a> Restorer<'a> {
             let path = self.data_dir.directory().join(&name);
             match fs::read(&path) {
                 _ if facts.occupant.as_ref().is_some_and(|other| other.takes(&name)) => {}
-                Ok(content) => drop(facts.files.0.insert(name, content)),
+                Ok(content) => {
+                    facts.files.0.insert(name, content);
+                }
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
                 Err(error) => {
                     let error = BackupError::at(&path, "read")(error).to_string();
@@ -193,7 +196,8 @@ impl<'a> Inspection<'a> {
     fn catalogs(&self) -> Result<Vec<Catalog<'a>>, BackupError> {
         let Self { restorer, keypair, .. } = *self;
         // The local backups leave with an occupant.
-        let targets = restorer.targets().into_iter().skip(self.facts.occupant.iter().count());
+        let skipped = usize::from(self.facts.occupant.is_some());
+        let targets = restorer.targets().into_iter().skip(skipped);
         let origin = self.origin();
         let open = |target| Catalog::open_with_key(target, origin, Some(keypair), restorer.now);
         targets.map(open).collect()
@@ -224,7 +228,11 @@ impl<'a> Inspection<'a> {
                 files: first_intact(target, chain.iter().rev(), keypair)?,
                 is_fork: is_dated && Loss::of(&directory, origin, blocks((target, chain)))?.is_fork,
                 hosts,
-                target: (!markers::is_local(data_dir, &place)).then(|| markers::full_place(&place)),
+                target: if markers::is_local(data_dir, &place) {
+                    None
+                } else {
+                    Some(markers::full_place(&place))
+                },
             });
             // An interrupted import or restore leaves files without the blocks that date them.
             if !is_dated {
@@ -325,7 +333,10 @@ pub(super) fn voteless_role(
         return Ok(None);
     }
     let node = trial_node(genesis, Recovery::open(&directory, origin)?);
-    Ok(node.filter(|node| node.header().height.0 > 0).map(|node| Role::of(&node, origin.peer)))
+    match node {
+        Some(node) if node.header().height.0 > 0 => Ok(Some(Role::of(&node, origin.peer))),
+        Some(_) | None => Ok(None),
+    }
 }
 
 /// Starts a node from the blocks of a journal, without its votes.

@@ -91,12 +91,15 @@ impl Restorer<'_> {
             && Aside::Damaged.list(&directory).ok()?.is_empty()
             && history::indexed_height(home, origin.network) == Height(0)
             && self.targets().into_iter().all(is_empty);
+        if !is_unused {
+            return None;
+        }
         let has_game = |target: &&dyn Target| {
             OtherGame::find(*target, Some(genesis), peer, keypair, |_| true)
                 .is_some_and(|other| other.has_own_key)
         };
         // The local backups leave with the network.
-        if is_unused { self.targets().into_iter().skip(1).find(has_game) } else { None }
+        self.targets().into_iter().skip(1).find(has_game)
     }
 }
 

@@ -68,6 +68,22 @@ struct Run<'a> {
     had_game: bool,
 }
 
+/// A restore that is planned and checked, but has changed nothing yet.
+struct Prepared<'a> {
+    inspection: Inspection<'a>,
+    plan: Plan,
+    /// The warnings about the source.
+    warnings: Vec<Message>,
+}
+
+/// The verbs of a report, which differ between a preview and a restore.
+#[derive(Clone, Copy)]
+struct Verbs {
+    moved: &'static str,
+    restored: &'static str,
+    took: &'static str,
+}
+
 impl Guide<'_> {
     /// Restores the best state of the key's game. Repeating it completes one that was interrupted.
     /// If the directory lacks `keypair`, its identity comes from the request's source.
@@ -102,7 +118,10 @@ impl Guide<'_> {
 
     /// Fails if `link` shows that `peer` does not host its game.
     pub fn check_host(&self, link: &RoutedTicket, peer: PeerId) -> Result<(), Refusal> {
-        let Some(pass) = link.pass.as_ref().filter(|pass| pass.host != peer) else { return Ok(()) };
+        let Some(pass) = &link.pass else { return Ok(()) };
+        if pass.host == peer {
+            return Ok(());
+        }
         let cause = Message::from("the link's game belongs to another recovery phrase.");
         let steps = self.import_then(Purpose::ImportOtherKey, pass.host, Argument::Friend);
         Err(Refusal::Usage(cause.and(steps)))
@@ -148,13 +167,14 @@ impl Guide<'_> {
     /// Names the peers that a start contacts without being told to, if there are any.
     fn dial_note(&self) -> Option<String> {
         let addresses = stored_addresses(self.data_dir);
-        (!addresses.is_empty()).then(|| {
-            format!(
-                "The node will dial these stored addresses: {}. To test a copy while the original \
-                 runs, start the copy with --isolated.",
-                line(&addresses.join(", "))
-            )
-        })
+        if addresses.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "The node will dial these stored addresses: {}. To test a copy while the original \
+             runs, start the copy with --isolated.",
+            line(&addresses.join(", "))
+        ))
     }
 }
 
@@ -210,8 +230,8 @@ fn unread_warnings(facts: &Facts, plan: &Plan, moved: &str) -> Vec<Message> {
 
 impl Run<'_> {
     fn preview(&self) -> Result<Report, Refusal> {
-        let (inspection, plan, warnings) = self.prepare()?;
-        let verbs = ["would move", "would restore", "would take"];
+        let Prepared { inspection, plan, warnings } = self.prepare()?;
+        let verbs = Verbs { moved: "would move", restored: "would restore", took: "would take" };
         let (mut report, other) = self.report(&inspection, plan, warnings, verbs)?;
         if report.restored.is_privacy_unknown {
             report.warnings.push(self.guide.missing_files_warning());
@@ -227,9 +247,9 @@ impl Run<'_> {
 
     fn execute(&self) -> Result<Report, Refusal> {
         let Self { guide, restorer, .. } = self;
-        let (inspection, mut plan, warnings) = self.prepare()?;
+        let Prepared { inspection, mut plan, warnings } = self.prepare()?;
         let notes = inspection.execute(&mut plan)?;
-        let verbs = ["moved", "restored", "took"];
+        let verbs = Verbs { moved: "moved", restored: "restored", took: "took" };
         let (mut report, mut other) = self.report(&inspection, plan, warnings, verbs)?;
         let Report { restored, warnings, summary, .. } = &mut report;
         // With the marker, the next step has this warning.
@@ -254,13 +274,15 @@ impl Run<'_> {
         Ok(Report { next: Some(next), ..report })
     }
 
-    /// Inspects, plans and checks. Also returns the warnings about the source.
-    fn prepare(&self) -> Result<(Inspection<'_>, Plan, Vec<Message>), Refusal> {
+    /// Inspects, plans and checks.
+    fn prepare(&self) -> Result<Prepared<'_>, Refusal> {
         let Some(mut inspection) = self.find_game()? else { return Err(self.nothing_found()) };
         let mut warnings = Vec::new();
         let origin = inspection.origin();
         inspection.facts.uncompared.extend(self.request.source.and_then(RestoreSource::unread));
-        if let Some((source, effect)) = self.request.source.zip(inspection.facts.effect.as_mut()) {
+        if let Some(source) = self.request.source
+            && let Some(effect) = &mut inspection.facts.effect
+        {
             warnings = source.compare(origin, effect);
         }
         let options = self.options(&inspection)?;
@@ -269,7 +291,7 @@ impl Run<'_> {
         }
         let plan = plan::plan(&inspection.facts, &options);
         inspection.check(&plan)?;
-        Ok((inspection, plan, warnings))
+        Ok(Prepared { inspection, plan, warnings })
     }
 
     /// Inspects the first game that there is to restore: one for `--set-aside`, one that a network
@@ -352,9 +374,13 @@ impl Run<'_> {
                     .and(guide.take_back_step(Purpose::GiveUpLaterNights, local))
             }
             Objection::ForeignLink => {
-                let steps = || guide.restore_elsewhere(peer, false, Argument::Friend);
-                Message::from("the link belongs to another game; use one that this game printed")
-                    .and(self.asks_friends().then(steps))
+                let mut message = Message::from(
+                    "the link belongs to another game; use one that this game printed",
+                );
+                if self.asks_friends() {
+                    message.push(guide.restore_elsewhere(peer, false, Argument::Friend));
+                }
+                message
             }
             Objection::Occupied(obstacle) => Message::from(obstacle).and(guide.restore_elsewhere(
                 peer,
@@ -370,7 +396,7 @@ impl Run<'_> {
         inspection: &Inspection<'_>,
         plan: Plan,
         source_warnings: Vec<Message>,
-        verbs: [&str; 3],
+        verbs: Verbs,
     ) -> Result<(Report, Option<Message>), Refusal> {
         let Self { guide, request, .. } = self;
         let restored = &plan.restored;
@@ -380,7 +406,7 @@ impl Run<'_> {
         let other =
             other.filter(|other| other.has_own_key || restored.effect.is_none() || !self.had_key);
         let other = other.map(|other| guide.other_game(&other));
-        let unread = unread_warnings(&inspection.facts, &plan, verbs[0]);
+        let unread = unread_warnings(&inspection.facts, &plan, verbs.moved);
         if let problem @ Some(_) = restored.failure() {
             let advice = Advice { problem, remedy: Remedy::FindBackup, survey: Survey::default() };
             let causes =
@@ -390,9 +416,10 @@ impl Run<'_> {
         let mut warnings: Vec<_> = self.absence.iter().cloned().chain(source_warnings).collect();
         warnings.extend(unread);
         if plan.lacks_options {
-            let advice = match restored.files.iter().any(|name| name == HOST_OPTIONS) {
-                true => "The printed start has those that you last typed here",
-                false => "Add your usual ones, such as --rules, to the printed start",
+            let advice = if restored.files.iter().any(|name| name == HOST_OPTIONS) {
+                "The printed start has those that you last typed here"
+            } else {
+                "Add your usual ones, such as --rules, to the printed start"
             };
             let cause = "a friend's node has neither the web players' spare keys, nor the bots' \
                          keys, nor the options of `host`";
@@ -407,7 +434,8 @@ impl Run<'_> {
         if restored.are_files_stale && !restored.is_privacy_unknown && !is_explained {
             warnings.push(guide.stale_files_warning());
         }
-        if let Some((source, effect)) = request.source.zip(restored.effect.as_ref())
+        if let Some(source) = request.source
+            && let Some(effect) = &restored.effect
             && let Some(place) = source.later_copy(inspection.origin(), effect.height)
         {
             let cause =
@@ -419,8 +447,8 @@ impl Run<'_> {
         Ok((Report { restored: plan.restored, warnings, summary, next: None }, other))
     }
 
-    fn summary(&self, inspection: &Inspection<'_>, plan: &Plan, verbs: [&str; 3]) -> Message {
-        let [moved, restored, took] = verbs;
+    fn summary(&self, inspection: &Inspection<'_>, plan: &Plan, verbs: Verbs) -> Message {
+        let Verbs { moved, restored, took } = verbs;
         let Restored { effect, unresolved, files, .. } = &plan.restored;
         let occupant = inspection.facts.occupant.as_ref().map(|occupant| {
             let what = match occupant {
@@ -439,14 +467,15 @@ impl Run<'_> {
             }
         };
         let takes_back = plan.writes.iter().any(|write| matches!(write, Write::TakeBack { .. }));
-        let back = || format!("{took} the game back; never start it on the other computer again");
-        Message::from(occupant)
-            .and(journal)
-            .and(
-                (!files.is_empty())
-                    .then(|| format!("{restored} these files: {}", files.join(", "))),
-            )
-            .and(takes_back.then(back))
+        let mut summary = Message::from(occupant).and(journal);
+        if !files.is_empty() {
+            summary.push(format!("{restored} these files: {}", files.join(", ")));
+        }
+        if takes_back {
+            summary
+                .push(format!("{took} the game back; never start it on the other computer again"));
+        }
+        summary
     }
 
     /// Advises the directory as it is now, with any other branch in the named targets.
@@ -538,9 +567,11 @@ impl Run<'_> {
 
     /// Returns the source as the operator has named it.
     fn argument(&self) -> Argument {
+        if self.asks_friends() {
+            return Argument::Friend;
+        }
         let named = self.request.source.and_then(RestoreSource::place);
         match named.or_else(|| self.restorer.configured.map(|target| target.place())) {
-            _ if self.asks_friends() => Argument::Friend,
             Some(place) => Argument::Target(place),
             None => Argument::AnyTarget,
         }

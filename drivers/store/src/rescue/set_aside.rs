@@ -82,9 +82,12 @@ pub(super) fn run(data_dir: &DataDir, keeps_key: bool) -> Result<PathBuf, Backup
     let unfinished = home.join(UNFINISHED);
     let marker = unfinished.join(KEEP_KEY);
     files::create_subdirectory(&unfinished)
-        .and_then(|()| match keeps_key {
-            true => files::create_whole(&marker, &[]),
-            false => files::ignore_missing(files::remove_file(&marker)),
+        .and_then(|()| {
+            if keeps_key {
+                files::create_whole(&marker, &[])
+            } else {
+                files::ignore_missing(files::remove_file(&marker))
+            }
         })
         .and_then(|()| move_into(&[home.join(IDENTITY)], &unfinished))
         .map_err(BackupError::at(&unfinished, "create"))?;

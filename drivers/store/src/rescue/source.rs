@@ -170,7 +170,8 @@ impl RestoreSource {
             let mode = if set_aside { RestoreMode::SetAside } else { RestoreMode::Plain };
             let choices = games.iter().map(|(game, _)| {
                 let place = game.directory().display().to_string();
-                let name = game.genesis().map(|its| its.name.to_string()).unwrap_or_default();
+                let name =
+                    game.genesis().map(|genesis| genesis.name.to_string()).unwrap_or_default();
                 let text = format!("{} has the game \"{}\".", line(&place), line(&name));
                 let command = Command::RestoreGame(Argument::Target(place), mode);
                 Message::from(text).and(guide.shell.step(Purpose::RestoreOtherGame, command))
@@ -214,8 +215,9 @@ impl RestoreSource {
                 self.back_up(old, &genesis, keypair, created)?;
             }
         }
-        let staged = Some(self.scratch.game_backups())
-            .filter(|path| self.owns_scratch.get() && path.exists());
+        let staged = self.scratch.game_backups();
+        // An earlier command may have left its scratch directory behind.
+        let staged = if self.owns_scratch.get() && staged.exists() { Some(staged) } else { None };
         let mut folders: Vec<_> =
             self.folders.iter().chain(&staged).map(|path| (latest(path), path)).collect();
         folders.sort_by(|one, other| other.cmp(one));
@@ -242,9 +244,11 @@ impl RestoreSource {
     pub(super) fn locate(&self, other: OtherGame) -> Option<OtherGame> {
         let directory = self.with_identity().find(|(_, peer)| *peer == other.peer);
         let place = directory.map_or(Path::new(&other.place), |(game, _)| game.directory());
-        let place = match place.starts_with(self.scratch.directory()) {
-            true => self.place()?,
-            false => place.display().to_string(),
+        let place = if place.starts_with(self.scratch.directory()) {
+            // The scratch directory is removed when this command ends.
+            self.place()?
+        } else {
+            place.display().to_string()
         };
         Some(OtherGame { place, name: None, has_identity: directory.is_some(), ..other })
     }
@@ -273,7 +277,7 @@ impl RestoreSource {
             games.push((self.data_dir.clone(), Some(place.as_path())));
         }
         games.retain(|(game, _)| {
-            game.genesis().is_ok_and(|its| its.name == inspection.genesis.name)
+            game.genesis().is_ok_and(|genesis| genesis.name == inspection.genesis.name)
         });
         if self.has_friends
             && let Some((game, moved)) = games.last()
@@ -362,15 +366,19 @@ impl RestoreSource {
                 }
                 let is_foreign =
                     ["bots", SCRATCH].contains(&&*name) || name.starts_with(set_aside::PREFIX);
+                // A data directory at the depth limit still has its backups one level further down.
                 let is_wanted = if owner.is_some() {
                     !is_foreign && depth <= MAX_DEPTH
                 } else {
                     depth < MAX_DEPTH
                 };
                 if is_wanted && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                    self.is_partial |= room == 0;
-                    queue.extend((room > 0).then(|| (entry.path(), depth + 1)));
-                    room = room.saturating_sub(1);
+                    if room == 0 {
+                        self.is_partial = true;
+                    } else {
+                        queue.push_back((entry.path(), depth + 1));
+                        room -= 1;
+                    }
                 }
             }
             self.directories.extend(owner.map(|peer| (DataDir::new(&path), peer)));

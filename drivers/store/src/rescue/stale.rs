@@ -74,8 +74,8 @@ impl Stale {
     /// Returns whether `copy` is only a later backup of the stale files. A game that has played on
     /// from an earlier restore has newer files, although it keeps that restore's record.
     pub(super) fn is_shared_by(&self, copy: &Attachment) -> bool {
-        let has_played_on = |its: &Self| its.has_started && its.blocks < self.blocks;
-        Self::of(copy).is_some_and(|its| its.blocks > self.files && !has_played_on(&its))
+        let has_played_on = |record: &Self| record.has_started && record.blocks < self.blocks;
+        Self::of(copy).is_some_and(|record| record.blocks > self.files && !has_played_on(&record))
     }
 
     /// Returns the names of the `current` files that a newer copy may replace. A file that equals
@@ -138,7 +138,10 @@ impl Stale {
 /// The caller must hold the data directory's lock.
 pub fn keep_settings(data_dir: &DataDir) -> Result<(), DataDirError> {
     let stale = data_dir.read(STALE_FILES)?.and_then(|text| Stale::decode(text.as_bytes()));
-    let Some(stale) = stale.filter(|own| !own.has_started) else { return Ok(()) };
+    let Some(stale) = stale else { return Ok(()) };
+    if stale.has_started {
+        return Ok(());
+    }
     data_dir.write(STALE_FILES, &Stale { has_started: true, ..stale }.encode())
 }
 

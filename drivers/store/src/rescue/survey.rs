@@ -125,6 +125,7 @@ impl Restorer<'_> {
         }
 
         let symptom = survey.symptom();
+        // Reversed, so that the local backups win a tie: `max_by_key` returns the last maximum.
         let highest = catalogs.iter().rev().max_by_key(|catalog| catalog.height());
         let highest = highest.map_or(self.local.place(), |catalog| catalog.target.place());
         let may_help = survey.claimed_height > Height(0) || symptom == Some(Problem::Damaged);
@@ -159,7 +160,10 @@ impl Restorer<'_> {
                         && first.is_none_or(|first| backup.created <= first)
                 };
                 let other = OtherGame::find(catalog.target, Some(genesis), peer, keypair, wanted)?;
-                (first.is_none() || set_aside::is_unjoined(self.data_dir)).then_some(other)
+                if first.is_some() && !set_aside::is_unjoined(self.data_dir) {
+                    return None;
+                }
+                Some(other)
             });
         }
         Ok(())
