@@ -43,7 +43,7 @@ pub enum Accusation {
     },
 }
 
-/// The signs that a chain may have gone back in time.
+/// The chain data that shows whether a network may have gone back in time (`docs/epochs.md`, V5).
 pub(super) struct Past<'a> {
     /// The position of its latest block.
     pub(super) view: View,
@@ -54,7 +54,7 @@ pub(super) struct Past<'a> {
 
 impl Past<'_> {
     fn tolerates_no_fault(&self, epoch: Epoch) -> bool {
-        let count = (self.end_of)(naming_epoch(epoch)).map(|it| it.validators.len());
+        let count = (self.end_of)(naming_epoch(epoch)).map(|closing| closing.validators.len());
         count.is_some_and(|count| usize::from(threshold(count)) == count)
     }
 
@@ -62,7 +62,8 @@ impl Past<'_> {
     fn has_jumped_since(&self, epoch: Epoch) -> bool {
         let skipped = |view: View, height: Height| View(view.0.saturating_sub(height.0));
         let start = epoch.0.checked_sub(1).and_then(|before| (self.end_of)(Epoch(before)));
-        let before = start.map(|it| skipped(it.last.view, it.height)).unwrap_or_default();
+        let before =
+            start.map(|closing| skipped(closing.last.view, closing.height)).unwrap_or_default();
         is_jump(before, skipped(self.view, self.height))
     }
 
@@ -208,11 +209,10 @@ impl Reconfiguration {
         }
         let is_recent =
             |epoch: Epoch| epoch == present || epoch.0.checked_add(1) == Some(present.0);
-        accusation
-            .epoch()
-            .filter(|epoch| is_recent(*epoch))
-            .and_then(|_| accusation.proves(terms, accused))
-            .ok_or(Rejection::NotProved)
+        if !accusation.epoch().is_some_and(is_recent) {
+            return Err(Rejection::NotProved);
+        }
+        accusation.proves(terms, accused).ok_or(Rejection::NotProved)
     }
 }
 
@@ -234,6 +234,7 @@ impl Execution<'_> {
             _ => None,
         };
         let past = Past { view: self.slot.view, height: self.slot.height, end_of: &end_of };
+        // V5 is policy: such an accusation is valid, but gets neither a proposal nor a vote.
         if accusation.may_stem_from_restore(&past) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NothingToProve);
@@ -246,10 +247,10 @@ impl Execution<'_> {
 
     /// Marks `guilty`, if it is a validator that is not marked yet.
     pub(super) fn mark(&mut self, guilty: PeerId, offence: Offence) {
-        let Some(reconfiguration) = self.writes.reconfiguration().filter(|it| it.can_mark(&guilty))
-        else {
+        let Some(reconfiguration) = self.writes.reconfiguration() else { return };
+        if !reconfiguration.can_mark(&guilty) {
             return;
-        };
+        }
         let mut reconfiguration = reconfiguration.clone();
         reconfiguration.marks.insert(guilty, offence);
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));

@@ -109,7 +109,7 @@ impl Chain {
             .expect("the finalized block is known");
         let Transaction { sender, nonce, .. } = transaction;
         for earlier in
-            self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce)
+            self.mempool.of(&sender.peer).take_while(|other| other.transaction().nonce < *nonce)
         {
             // Invalid ones are skipped, as they would be in the block itself.
             let _ = block.transaction(earlier);
@@ -205,7 +205,7 @@ impl Chain {
         while let Some(id) = self.mempool.victim() {
             let payer = self.mempool.sender_if_content(&id);
             self.bill_abandoned(
-                payer.filter(|it| self.mempool.readiness(it) == Some(Readiness::Blocked)),
+                payer.filter(|payer| self.mempool.readiness(payer) == Some(Readiness::Blocked)),
             );
             let transaction = self.mempool.evict(&id).expect("a victim is pending");
             evicted.push(Evicted { transaction, rejection: None });
@@ -217,10 +217,10 @@ impl Chain {
     /// that is merely early.
     pub(crate) fn evict_stuck(&mut self) -> Vec<Evicted> {
         let (tip, slot) = self.finalized();
-        let until = slot.height.0.checked_sub(STUCK_BLOCKS);
-        let Some(until) = until.filter(|_| !self.terms.hooks.has(Flaw::NothingEvicted)) else {
+        let Some(until) = slot.height.0.checked_sub(STUCK_BLOCKS) else { return Vec::new() };
+        if self.terms.hooks.has(Flaw::NothingEvicted) {
             return Vec::new();
-        };
+        }
         let mut stuck = Vec::new();
         for (peer, old) in self.mempool.stuck(Height(until)) {
             let Some(mut block) = self.next_block(&tip, self.clock) else { continue };
@@ -242,7 +242,8 @@ impl Chain {
     /// Drops the transactions whose nonces were used in blocks that [`Chain::adopt`] skipped. They
     /// may be in those blocks, so no other reason must be given for them.
     pub(crate) fn drop_skipped(&mut self) -> Vec<(TransactionId, Rejection)> {
-        let dropped: Vec<_> = self.mempool.iter().filter_map(|it| self.skipped(it)).collect();
+        let dropped: Vec<_> =
+            self.mempool.iter().filter_map(|pending| self.skipped(pending)).collect();
         for (id, _) in &dropped {
             self.mempool.remove(id);
         }
@@ -255,7 +256,10 @@ impl Chain {
         pending: &VerifiedTransaction,
     ) -> Option<(TransactionId, Rejection)> {
         let Transaction { sender, nonce, .. } = pending.transaction();
-        let account = self.state().account(&sender.peer).filter(|it| *nonce <= it.nonce)?;
+        let account = self.state().account(&sender.peer)?;
+        if *nonce > account.nonce {
+            return None;
+        }
         let next = self.mempool.next_nonce(&sender.peer, &account);
         Some((pending.id(), Rejection::NonceUsed { next }))
     }
@@ -277,7 +281,9 @@ impl Chain {
         let mut dropped = Vec::new();
         for (peer, pending) in self.mempool.by_sender() {
             let account = self.state().account(peer);
-            dropped.extend(pending.filter_map(|it| Some((it.id(), self.impossible(it, account)?))));
+            dropped.extend(pending.filter_map(|transaction| {
+                Some((transaction.id(), self.impossible(transaction, account)?))
+            }));
         }
         for (id, rejection) in &dropped {
             if matches!(rejection, Rejection::Expired { .. }) {
@@ -316,8 +322,9 @@ impl Chain {
         if self.mempool.contains(&transaction.id()) {
             return Err(MempoolError::Known);
         }
-        let account =
-            self.check_alone(&transaction, follows_pending).map_err(MempoolError::Rejected)?;
+        let account = self
+            .check_against_finalized(&transaction, follows_pending)
+            .map_err(MempoolError::Rejected)?;
         let claim = self.claim_with(transaction.transaction(), &account);
         let (weight, was_ready) = (weight(self.state(), &transaction), self.is_ready(&claim.peer));
         let replaced = self.replaced(&transaction, &account);
@@ -335,7 +342,7 @@ impl Chain {
     }
 
     /// Checks a transaction against the finalized state, and returns its sender's account.
-    fn check_alone(
+    fn check_against_finalized(
         &self,
         transaction: &VerifiedTransaction,
         follows_pending: bool,
@@ -370,12 +377,17 @@ impl Chain {
 
     fn claim_with(&self, transaction: &Transaction, account: &Account) -> Claim {
         let (state, peer) = (self.state(), transaction.sender.peer);
+        // A change needs the approval of each joining validator, so a flood must not block it.
         let joins = match &transaction.operation {
             Operation::Approve { proposer, change } if self.mempool.readiness(&peer).is_none() => {
-                matches!(state.entry(&StateKey::Proposal(*proposer)), Some(StateEntry::Proposal(it))
-                    if it.change.join.iter().any(|card| card.address.peer == peer)
-                        && !it.approvals.contains(&peer)
-                        && it.change.hash() == *change)
+                match state.entry(&StateKey::Proposal(*proposer)) {
+                    Some(StateEntry::Proposal(proposal)) => {
+                        proposal.change.join.iter().any(|card| card.address.peer == peer)
+                            && !proposal.approvals.contains(&peer)
+                            && proposal.change.hash() == *change
+                    }
+                    _ => false,
+                }
             }
             _ => false,
         };
@@ -394,15 +406,15 @@ impl Chain {
     fn replaced(&self, new: &VerifiedTransaction, account: &Account) -> Replaced {
         let Transaction { sender, nonce, operation, .. } = new.transaction();
         let pending = self.mempool.at(&sender.peer, *nonce)?;
-        let lasts = new.transaction().expires >= pending.transaction().expires;
+        let outlasts_pending = new.transaction().expires >= pending.transaction().expires;
         let is_no_op = pending.transaction().does_nothing();
-        if is_no_op && !lasts {
+        if is_no_op && !outlasts_pending {
             return None;
         }
-        let is_withdrawn = new.transaction().does_nothing() && !is_no_op && lasts;
+        let is_withdrawn = new.transaction().does_nothing() && !is_no_op && outlasts_pending;
         let earlier =
-            self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce);
-        if earlier.map(|it| weight(self.state(), it)).sum::<u64>() > CONFLICT_WEIGHT {
+            self.mempool.of(&sender.peer).take_while(|other| other.transaction().nonce < *nonce);
+        if earlier.map(|other| weight(self.state(), other)).sum::<u64>() > CONFLICT_WEIGHT {
             // Conflicts cost their sender nothing, so they must not cost this node much.
             let is_covered = matches!(operation, Operation::Transfer { amount, .. } if account.covers(*amount).is_ok());
             return (is_withdrawn && is_covered).then(|| (pending.id(), Rejection::Withdrawn));
@@ -440,7 +452,8 @@ impl Chain {
             return Some(rejection.unwrap_or(Rejection::NonceUsed { next }));
         }
         if let Operation::Accuse { validator, .. } = &transaction.operation {
-            let is_done = self.state().reconfiguration().is_some_and(|it| !it.can_mark(validator));
+            let reconfiguration = self.state().reconfiguration()?;
+            let is_done = !reconfiguration.can_mark(validator);
             return is_done.then_some(Rejection::NothingToProve);
         }
         if let Some(claim) = transaction.operation.as_claim() {
@@ -448,9 +461,11 @@ impl Chain {
         }
         let (table, round) = transaction.operation.place()?;
         match self.state().table(table) {
+            // The table has closed, and numbers are never reused.
             None if table < self.state().meta().next_table => {
                 Some(Rejection::NoSuchTable { table })
             }
+            // A later block may still open a table with this number.
             None => None,
             Some(entry) => {
                 let current = entry.table.round();

@@ -50,7 +50,7 @@ pub(super) const BLOCK_BYTES: u64 = 1200;
 pub(super) const CHARGED_EMPTY_BLOCKS: u64 = 4;
 
 /// Minimum wait for an allowance, so that checks stay rare while time stands still.
-const LEAST_WAIT_MS: u64 = 20;
+const MIN_WAIT_MS: u64 = 20;
 
 /// Maximum number of tracked accounts. All others are treated as having a full allowance.
 const TRACKED: usize = 16 * 1024;
@@ -59,7 +59,16 @@ const TRACKED: usize = 16 * 1024;
 #[derive(Clone, Debug)]
 pub(super) struct Allowances {
     accounts: BTreeMap<PeerId, Tracked>,
-    shared: (i64, BlockTime),
+    shared: SharedAllowance,
+}
+
+/// The allowance to which exhausted accounts fall back.
+#[derive(Clone, Copy, Debug)]
+struct SharedAllowance {
+    /// Saved bytes, negative for a debt.
+    saved: i64,
+    /// When they were counted.
+    since: BlockTime,
 }
 
 /// The allowance of one account.
@@ -125,7 +134,8 @@ struct Changes<'a> {
 
 impl Default for Allowances {
     fn default() -> Self {
-        Self { accounts: BTreeMap::new(), shared: (SHARED_SAVED, BlockTime::default()) }
+        let shared = SharedAllowance { saved: SHARED_SAVED, since: BlockTime::default() };
+        Self { accounts: BTreeMap::new(), shared }
     }
 }
 
@@ -175,7 +185,7 @@ impl Allowances {
         let changed = changes.loaded;
         self.accounts.extend(changed);
         let shared = self.shared(time).saturating_sub_unsigned(owed).max(-SHARED_DEBT);
-        self.shared = (shared, time.max(self.shared.1));
+        self.shared = SharedAllowance { saved: shared, since: time.max(self.shared.since) };
     }
 
     /// Stops tracking the accounts closest to a full allowance, once there are too many.
@@ -187,7 +197,8 @@ impl Allowances {
             earned(account.chips, SAVED_MS).saturating_sub(account.saved_at(account.chips, time))
         };
         let mut order: Vec<_> =
-            self.accounts.iter().map(|(peer, it)| (missing(it), *peer)).collect();
+            self.accounts.iter().map(|(peer, account)| (missing(account), *peer)).collect();
+        // A quarter goes at once, so that few blocks pay for this scan.
         let excess = order.len() - TRACKED * 3 / 4;
         let (_, first_kept, _) = order.select_nth_unstable(excess);
         self.accounts.retain(|peer, account| (missing(account), *peer) >= *first_kept);
@@ -208,9 +219,9 @@ impl Allowances {
     }
 
     fn shared(&self, time: BlockTime) -> i64 {
-        let (level, since) = self.shared;
+        let SharedAllowance { saved, since } = self.shared;
         let income = time.0.saturating_sub(since.0).saturating_mul(SHARED_RATE) / 1000;
-        level.saturating_add_unsigned(income).min(SHARED_SAVED)
+        saved.saturating_add_unsigned(income).min(SHARED_SAVED)
     }
 }
 
@@ -251,7 +262,7 @@ impl Budget<'_> {
         let lacking = self.lacking(payer, bytes, 0);
         let rate = earned(balance(self.state, payer), 1000).unsigned_abs();
         let own_ms = if rate == 0 { u64::MAX } else { lacking.saturating_mul(1000).div_ceil(rate) };
-        shared_ms.min(own_ms).max(LEAST_WAIT_MS)
+        shared_ms.min(own_ms).max(MIN_WAIT_MS)
     }
 
     /// Charges `payer` for `bytes` and its part of the blocks. Its own allowance pays, and may go

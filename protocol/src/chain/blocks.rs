@@ -143,7 +143,7 @@ impl Blocks {
 
     /// The bills of a block and its ancestors that are not finalized yet.
     pub(super) fn unpaid(&self, block: &BlockHash) -> Vec<&Bill> {
-        let chain = successors(self.executed.get(block), |it| self.executed.get(&it.parent));
+        let chain = successors(self.executed.get(block), |child| self.executed.get(&child.parent));
         chain.map(|executed| &executed.bill).collect()
     }
 
@@ -160,7 +160,7 @@ impl Blocks {
         let Outcome { delta, commitments, effects, usages, has_unconfirmed_rolls, .. } = outcome;
         let before = *self.info(&parent).expect("a block is executed on its parent");
         let Outlook { window_payer, betting_ends, .. } = before.outlook;
-        let moves = delta.touches_tables_or_dice()
+        let outlook_may_change = delta.touches_tables_or_dice()
             || window_payer.is_some()
             || betting_ends.is_some_and(|end| end <= slot.time);
         let is_free = window_payer.is_some() || slot.time >= before.slot.time.plus_millis(IDLE_MS);
@@ -170,14 +170,17 @@ impl Blocks {
         let has_new_key = delta.touches_generation()
             && self
                 .overlay(&parent)
-                .is_some_and(|it| it.meta().dice_key_hash != commitments.dice_key);
-        let key = has_new_key
-            .then_some(KeyAge { since: slot.time, has_rolled: false })
-            .or(before.key)
-            .map(|key| KeyAge { has_rolled: key.has_rolled || has_unconfirmed_rolls, ..key });
+                .is_some_and(|overlay| overlay.meta().dice_key_hash != commitments.dice_key);
+        let key = if has_new_key {
+            Some(KeyAge { since: slot.time, has_rolled: false })
+        } else {
+            before.key
+        };
+        let key =
+            key.map(|key| KeyAge { has_rolled: key.has_rolled || has_unconfirmed_rolls, ..key });
         let info = BlockInfo { slot, last: None, unbilled, opens_period, outages, key, ..before };
         self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
-        if moves {
+        if outlook_may_change {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");
             let outlook = Outlook::of(&overlay, slot);
             self.executed.entry(hash).and_modify(|executed| executed.info.outlook = outlook);
@@ -210,6 +213,7 @@ impl Blocks {
         self.finalized = block.info;
         let mut order: Vec<(Height, BlockHash)> =
             self.executed.iter().map(|(hash, block)| (block.info.slot.height, *hash)).collect();
+        // Parents come first, so one pass drops whole branches.
         order.sort_unstable();
         for (_, hash) in order {
             let parent = self.executed[&hash].parent;
@@ -239,9 +243,12 @@ impl Blocks {
     pub(super) fn grace_until(&self, id: TableId) -> Option<BlockTime> {
         let table = &self.state.table(id)?.table;
         if table.is_asleep() {
+            // It has woken up in a block that is not final, so its grace period has not started.
             return Some(BlockTime(u64::MAX));
         }
-        let woken = self.woken.get(&id).filter(|_| table.shooter().is_some())?;
+        // The grace period is for the shooter, so a table without one has none.
+        table.shooter()?;
+        let woken = self.woken.get(&id)?;
         Some(woken.plus_millis(table.rules().shooter_ms))
     }
 
@@ -270,12 +277,17 @@ impl Outlook {
         let short = overlay.timers(Timer::WindowHeight, slot.height.next().0.saturating_add(1));
         let payers = short.filter_map(|(_, id)| Some((id, overlay.table_payer(id)?)));
         let richest = payers.max_by_key(|(id, peer)| (overlay.balance(peer), *id));
-        let current = overlay.generation().filter(|it| it.is_running());
-        let next = overlay.next_generation().filter(|_| !overlay.is_preparation_blocked());
-        let timers = || current.into_iter().chain(next).map(|it| it.stage.ends_at());
+        let current = overlay.generation().filter(|generation| generation.is_running());
+        let next = match overlay.next_generation() {
+            Some(_) if overlay.is_preparation_blocked() => None,
+            next => next,
+        };
+        let timers =
+            || current.into_iter().chain(next).map(|generation| generation.stage.ends_at());
+        let after_block = slot.time.0.checked_add(1);
         Self {
             deadline: first(Timer::Deadline, 0),
-            betting_ends: slot.time.0.checked_add(1).and_then(|it| first(Timer::BettingEnds, it)),
+            betting_ends: after_block.and_then(|from| first(Timer::BettingEnds, from)),
             window_payer: richest.map(|(_, peer)| peer),
             rolling_until: overlay.rolls_need_blocks_until(),
             generating: timers().any(|timer| timer.is_none()),

@@ -59,6 +59,7 @@ impl Bucket {
         let mut stale = Vec::new();
         for (key, leaf) in changes.clone() {
             let (Ok(at), Some(leaf)) = (self.keys.binary_search(&key), leaf) else {
+                // An added or removed key shifts the leaves after it.
                 return self.rebuilt(changes);
             };
             bucket.nodes[at] = leaf;

@@ -68,6 +68,7 @@ impl Chain {
         if let Some(known) = self.memo.verified(signed) {
             return Ok(known.clone());
         }
+        // The memo has only valid signatures. The first condition saves hashing the leaf.
         if !self.checks.entries.is_empty()
             && let Some(Check { stage: Stage::Finished(Err(why)), .. }) =
                 self.checks.entries.get(&Item::Transaction(signed).leaf())
@@ -109,8 +110,10 @@ impl Chain {
 
     /// Requests checks of the unknown signatures in a block body, ahead of all others.
     pub(crate) fn check_signatures_of(&mut self, body: &[u8]) -> Vec<CheckId> {
-        let has_room = self.checks.unfinished <= MAX_UNFINISHED;
-        let Some(body) = Body::decode(body).ok().filter(|_| has_room) else { return Vec::new() };
+        if self.checks.unfinished > MAX_UNFINISHED {
+            return Vec::new();
+        }
+        let Ok(body) = Body::decode(body) else { return Vec::new() };
         let mut awaited = Vec::new();
         for signed in body.transactions.iter() {
             if self.is_verified(signed) {
@@ -150,9 +153,11 @@ impl Chain {
                 transactions.push((id, check.signed.clone()));
             }
         }
-        let network = self.terms.network;
-        (!transactions.is_empty()).then(|| CheckBatch {
-            network,
+        if transactions.is_empty() {
+            return None;
+        }
+        Some(CheckBatch {
+            network: self.terms.network,
             hooks: self.terms.hooks.clone(),
             transactions,
         })
@@ -165,7 +170,7 @@ impl Chain {
         }
         for (id, result) in verdicts.results {
             let check = self.checks.entries.get_mut(&id);
-            let Some(check) = check.filter(|it| it.stage == Stage::Running) else { continue };
+            let Some(check) = check.filter(|check| check.stage == Stage::Running) else { continue };
             check.stage = Stage::Finished(result.map(|verified| self.memo.remember(verified)));
             self.checks.unfinished -= 1;
             if check.holders == 0 {

@@ -108,11 +108,13 @@ impl Chain {
 
     /// When the result of [`has_content`](Self::has_content) may next change through time alone.
     pub(crate) fn next_check(&self, parent: &BlockHash) -> Option<BlockTime> {
+        if self.search.parent != *parent {
+            return None;
+        }
         let Search { later, tables_at, rolls_at, .. } = &self.search;
         let sender_at = later.first().map(|(time, _)| *time);
         let stage_ends = self.blocks.info(parent).and_then(|info| info.outlook.stage_ends);
-        let next = [sender_at, *tables_at, *rolls_at, stage_ends].into_iter().flatten().min();
-        next.filter(|_| self.search.parent == *parent)
+        [sender_at, *tables_at, *rolls_at, stage_ends].into_iter().flatten().min()
     }
 
     /// Whether blocks on `parent` are needed soon even without content: a roll that is not frozen
@@ -141,7 +143,8 @@ impl Chain {
     pub(super) fn due(&self, parent: &BlockHash, block: &Execution<'_>) -> Vec<TableId> {
         let time = block.slot().time;
         let budget = self.budget(parent, time.max(self.clock));
-        let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
+        let can_pay =
+            |id| block.below.table_payer(id).is_none_or(|payer| budget.affords(&payer, 0));
         let outages = self.blocks.info(parent).map_or_else(Outages::default, |info| {
             info.outages.extend(info.slot.time, time, self.max_gap)
         });
@@ -169,6 +172,7 @@ impl Chain {
     /// because its readiness decides whether the transaction is relayed and kept.
     pub(super) fn note_arrival(&mut self, peer: PeerId, was_ready: bool) {
         self.search.open.insert(peer);
+        // The new transaction may be content, so a cached `false` is stale.
         self.search.answer = self.search.answer.filter(|(_, has_content)| *has_content);
         let parent = self.search.parent;
         if !was_ready && self.knows(&parent) {
@@ -182,7 +186,7 @@ impl Chain {
             parent: *parent,
             open: senders.iter().copied().collect(),
             tables_at: Some(BlockTime(0)),
-            idle: self.search.idle.filter(|_| self.search.parent == *parent),
+            idle: if self.search.parent == *parent { self.search.idle } else { None },
             heavy: self.search.heavy,
             ..Search::default()
         };
@@ -211,12 +215,15 @@ impl Chain {
         if outlook.stage_ends.is_some_and(|end| end <= time) || self.expects_record(parent, time) {
             return true;
         }
-        while let Some((_, peer)) = self.search.later.first().copied().filter(|it| it.0 <= time) {
+        while let Some((retry_at, peer)) = self.search.later.first().copied()
+            && retry_at <= time
+        {
             self.search.later.pop_first();
             if self.review(parent, time, &peer) {
                 return true;
             }
         }
+        // This ends, because `review` removes a sender without content from `open`.
         while let Some(peer) = self.search.open.first().copied() {
             if self.review(parent, time, &peer) {
                 return true;
@@ -234,11 +241,17 @@ impl Chain {
         outlook: Outlook,
     ) -> Option<BlockTime> {
         let budget = self.budget(parent, time);
-        let paid_at = |payer: PeerId| match budget.affords(&payer, 0) {
-            true => time,
-            false => time.plus_millis(budget.wait_ms(&payer, 0)),
+        let paid_at = |payer: PeerId| {
+            if budget.affords(&payer, 0) {
+                time
+            } else {
+                time.plus_millis(budget.wait_ms(&payer, 0))
+            }
         };
-        let window = outlook.window_payer.filter(|_| !self.is_brisk(parent)).map(paid_at);
+        let window = match outlook.window_payer {
+            Some(payer) if !self.is_brisk(parent) => Some(paid_at(payer)),
+            Some(_) | None => None,
+        };
         let throw = match outlook.deadline {
             Some(deadline) if deadline <= time => {
                 let block = self.next_block(parent, time)?;
@@ -266,7 +279,10 @@ impl Chain {
 
     fn expects_record(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let mut records = self.records.iter().chain(self.next_records.iter()).peekable();
-        let block = records.peek().and_then(|_| self.next_block(parent, time));
+        if records.peek().is_none() {
+            return false;
+        }
+        let block = self.next_block(parent, time);
         block.is_some_and(|block| records.any(|record| block.expects(record).is_ok()))
     }
 

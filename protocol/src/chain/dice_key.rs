@@ -91,9 +91,11 @@ impl Execution<'_> {
             return;
         };
         let mut generation = before.clone();
-        if self.writes.reconfiguration().is_some_and(|it| it.rules >= rules::TIMED_STAGES) {
+        if let Some(reconfiguration) = self.writes.reconfiguration()
+            && reconfiguration.rules >= rules::TIMED_STAGES
+        {
             let parent = self.below.entry(&state_key).and_then(StateEntry::generation);
-            let records = |it: &Generation| it.deals.len() + it.attested.len();
+            let records = |run: &Generation| run.deals.len() + run.attested.len();
             let has_record = parent.map(records) != Some(records(before))
                 && !self.terms.hooks.has_later(LaterFlaw::TimerIgnoresRecords);
             generation.update_timer(self.slot.height, self.slot.time, has_record);
@@ -104,7 +106,8 @@ impl Execution<'_> {
         match generation.advance(self.slot.height, |closing| memo.sum(closing, &deals)) {
             Advance::Nothing | Advance::Dealt => {}
             Advance::Made(key) => {
-                let uncounted = dealers.into_keys().filter(|it| generation.excluded.contains(it));
+                let uncounted =
+                    dealers.into_keys().filter(|dealer| generation.excluded.contains(dealer));
                 self.forget_deals(&generation, version, uncounted);
                 if in_force {
                     let meta = self.writes.meta_mut();
@@ -131,6 +134,7 @@ impl Execution<'_> {
         for (version, dealers) in forgotten {
             self.forget_deals(&generation, version, dealers);
         }
+        // The key was retired in this block, and a pending roll is stranded under it (F2).
         if generation.retired.contains_key(&version) {
             self.restart_changes();
         }

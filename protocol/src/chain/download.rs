@@ -27,7 +27,7 @@ use crate::wire::Hash;
 const DEPTH: u8 = 6;
 
 /// Concurrent requests per neighbour: two, so that it is never idle.
-const ASKED_AT_ONCE: usize = 2;
+const MAX_REQUESTS_PER_SOURCE: usize = 2;
 
 /// The maximum request timeout, as a multiple of the initial one.
 const MAX_BACKOFF: u32 = 4;
@@ -219,15 +219,15 @@ impl Download {
     }
 
     fn requests(&self) -> impl Iterator<Item = &Request> {
-        let targets = self.target.iter().chain(self.trial.iter().map(|it| &it.target));
+        let targets = self.target.iter().chain(self.trial.iter().map(|trial| &trial.target));
         targets.flat_map(|target| target.asked.values())
     }
 
     fn on_answer(&mut self, now: Time, link: LinkId, block: BlockHash, answer: PartAnswer) {
         let mut targets =
-            self.target.iter_mut().chain(self.trial.as_mut().map(|it| &mut it.target));
+            self.target.iter_mut().chain(self.trial.as_mut().map(|trial| &mut trial.target));
         let Some(Target { assembly, asked, halves, .. }) =
-            targets.find(|it| it.offer.block == block)
+            targets.find(|target| target.offer.block == block)
         else {
             // For a state that is no longer being fetched.
             return;
@@ -237,7 +237,9 @@ impl Download {
             PartAnswer::Split(id) => *id,
             PartAnswer::Gone => return self.drop_source(link),
         };
-        let request = asked.get(&id.whole()).filter(|it| it.link == link && id.answers(it.part));
+        let request = asked
+            .get(&id.whole())
+            .filter(|request| request.link == link && id.answers(request.part));
         let Some(request) = request else {
             // Not requested from this neighbour, or timed out.
             return;
@@ -282,7 +284,7 @@ impl Download {
         }
         let newest = self.sources.values().max_by_key(|offer| offer.height).copied();
         let tried = self.trial.take().map(|trial| trial.target);
-        let next = self.resumable().map(|it| it.offer).or(newest);
+        let next = self.resumable().map(|target| target.offer).or(newest);
         if let Some(target) = tried.or_else(|| next.map(|offer| self.start_or_resume(offer))) {
             self.target = Some(target);
             self.review_at = now + self.timeout;
@@ -292,7 +294,10 @@ impl Download {
     /// Starts a trial, or evaluates it. It continues while it is twice as fast as the target, and
     /// replaces that only when it is ahead, so a source cannot undo progress with a short burst.
     fn review(&mut self, now: Time) {
-        let Some(target) = self.target.as_mut().filter(|_| self.review_at <= now) else { return };
+        if now < self.review_at {
+            return;
+        }
+        let Some(target) = &mut self.target else { return };
         let Some(mut trial) = self.trial.take() else { return self.start_trial(now) };
         self.review_at = now + self.trial_length;
         if trial.target.take_gain() <= 2 * target.take_gain() {
@@ -309,24 +314,25 @@ impl Download {
 
     /// The suspended download, if it still has a source.
     fn resumable(&self) -> Option<&Target> {
-        self.suspended.as_ref().filter(|it| self.is_offered(it.offer.block))
+        self.suspended.as_ref().filter(|target| self.is_offered(target.offer.block))
     }
 
     fn suspend(&mut self, target: Target) {
-        if self.resumable().is_none_or(|it| it.reviewed < target.reviewed) {
+        if self.resumable().is_none_or(|suspended| suspended.reviewed < target.reviewed) {
             self.suspended =
                 Some(Target { asked: BTreeMap::new(), halves: BTreeMap::new(), ..target });
         }
     }
 
     fn start_or_resume(&mut self, offer: Offer) -> Target {
-        self.suspended.take_if(|it| it.offer == offer).unwrap_or_else(|| Target::new(offer))
+        self.suspended.take_if(|target| target.offer == offer).unwrap_or_else(|| Target::new(offer))
     }
 
     /// Tries the next source that offers another snapshot, in round-robin order.
     fn start_trial(&mut self, now: Time) {
         let Some(target) = &mut self.target else { return };
         let others = self.sources.iter().filter(|(_, offer)| offer.block != target.offer.block);
+        // `false` sorts first, so this is the first link after the last one tried, if there is one.
         let next = others.min_by_key(|(link, _)| Some(**link) <= self.last_tried);
         let Some((&link, &offer)) = next else { return };
         // The trial may take half of the bandwidth, which must not time out the target's sources.
@@ -346,11 +352,16 @@ impl Download {
         let mut sources: Vec<_> = self.sources.iter().collect();
         sources.sort_by_key(|(link, _)| self.latencies.get(link));
         for (&link, &Offer { block, .. }) in sources {
-            let tried = self.trial.as_mut().filter(|it| it.link == link).map(|it| &mut it.target);
-            let target = tried.or(self.target.as_mut()).filter(|it| it.offer.block == block);
-            let Some(Target { assembly, asked, halves, .. }) = target else { continue };
+            let target = match &mut self.trial {
+                Some(trial) if trial.link == link => Some(&mut trial.target),
+                Some(_) | None => self.target.as_mut(),
+            };
+            let Some(Target { offer, assembly, asked, halves, .. }) = target else { continue };
+            if offer.block != block {
+                continue;
+            }
             let busy = asked.values().filter(|request| request.link == link).count();
-            for _ in busy..ASKED_AT_ONCE {
+            for _ in busy..MAX_REQUESTS_PER_SOURCE {
                 let own = core::iter::from_fn(|| halves.get_mut(&link)?.pop());
                 let mut parts = own.filter(|part| assembly.lacks(*part)).chain(assembly.missing());
                 let Some(part) = parts.find(|part| !asked.contains_key(part)) else { break };
@@ -465,7 +476,7 @@ mod tests {
         assert_eq!(outcome.root, Some(state.root()));
         assert_eq!(outcome.blamed, [LinkId(2)]);
         assert!(outcome.asked[&LinkId(1)] > 20 && outcome.asked[&LinkId(3)] > 20);
-        assert!(outcome.asked[&LinkId(2)] <= ASKED_AT_ONCE as u32);
+        assert!(outcome.asked[&LinkId(2)] <= MAX_REQUESTS_PER_SOURCE as u32);
     }
 
     #[test]
@@ -474,7 +485,7 @@ mod tests {
         let mut download = Download::new(TIMEOUT);
         let input = Input::Offered { link: LinkId(1), offer: offer(&state) };
         download.handle(Time::ZERO, input);
-        assert_eq!(drain(&mut download).len(), ASKED_AT_ONCE);
+        assert_eq!(drain(&mut download).len(), MAX_REQUESTS_PER_SOURCE);
         download.handle(Time::ZERO + TIMEOUT, Input::Tick);
         assert!(!download.has_sources());
         assert!(drain(&mut download).is_empty() && download.deadline().is_none());
@@ -555,7 +566,7 @@ mod tests {
             }
         });
         assert_eq!(winner, 1);
-        assert!(requests[1] <= 64 + ASKED_AT_ONCE, "{requests:?}");
+        assert!(requests[1] <= 64 + MAX_REQUESTS_PER_SOURCE, "{requests:?}");
     }
 
     #[test]
@@ -602,7 +613,7 @@ mod tests {
         download.handle(Time::ZERO, answer(BLOCK));
         download.handle(Time::ZERO, answer(Hash([1; 32])));
         let outputs = drain(&mut download);
-        assert_eq!(outputs.len(), ASKED_AT_ONCE);
+        assert_eq!(outputs.len(), MAX_REQUESTS_PER_SOURCE);
         assert!(outputs.iter().all(|it| matches!(it, Output::Ask { link: LinkId(2), .. })));
     }
 
@@ -615,7 +626,7 @@ mod tests {
         download.handle(Time::ZERO, Input::Offered { link: LinkId(2), offer: newer });
         let gone = Input::Answered { link: LinkId(1), block: BLOCK, answer: PartAnswer::Gone };
         download.handle(Time::ZERO, gone);
-        drop(drain(&mut download).drain(..ASKED_AT_ONCE));
+        drop(drain(&mut download).drain(..MAX_REQUESTS_PER_SOURCE));
         let mut again = Download::new(TIMEOUT);
         again.handle(Time::ZERO, Input::Offered { link: LinkId(2), offer: newer });
         let outcome = run(&mut again, &new, &[2], 1 << 20);

@@ -44,7 +44,7 @@ impl Entries {
         keys: RangeFrom<StateKey>,
     ) -> impl Iterator<Item = (&StateKey, &StateEntry)> {
         let shards = self.shards_from(shard_of(&keys.start));
-        shards.flat_map(move |shard| shard.range(keys.clone())).map(|(key, it)| (key, &**it))
+        shards.flat_map(move |shard| shard.range(keys.clone())).map(|(key, entry)| (key, &**entry))
     }
 
     fn shards_from(&self, (group, shard): (usize, usize)) -> impl Iterator<Item = &Arc<Shard>> {

@@ -100,8 +100,10 @@ impl Chain {
 
     /// The rules with which a valid block would start the network; `None` for a later block.
     pub(crate) fn first_rules_of(&self, block: &Block) -> Option<u32> {
-        (block.header.epoch == Epoch(0) && block.header.parent.hash == self.terms.network)
-            .then(|| block.closing().map_or(rules::FIRST, |closing| closing.rules))
+        if block.header.epoch != Epoch(0) || block.header.parent.hash != self.terms.network {
+            return None;
+        }
+        Some(block.closing().map_or(rules::FIRST, |closing| closing.rules))
     }
 
     /// Limits the upgrade from rules 1 to the rules that the other validators support.
@@ -144,7 +146,9 @@ impl Chain {
     /// it.
     fn is_upgrade_blocked(&self, parent: &BlockHash) -> bool {
         let state = self.blocks.overlay(parent).zip(self.blocks.info(parent));
-        state.is_some_and(|(it, info)| it.is_end_blocked(info.slot.view, self.wanted_rules(parent)))
+        state.is_some_and(|(overlay, info)| {
+            overlay.is_end_blocked(info.slot.view, self.wanted_rules(parent))
+        })
     }
 
     /// Records the end of the epoch, so that the next epoch's first block can be built.
@@ -180,6 +184,7 @@ impl Chain {
         let last = last_of(parent, info, preferred.clamp(rules::RECONFIGURATION, rules::NEWEST));
         let meta = overlay.meta();
         let (rules, cards) = match overlay.reconfiguration() {
+            // The next epoch would have too many validators to generate its dice key.
             None if self.terms.founders.len() > MEMBERS => return None,
             None => (last.rules, self.terms.founders.to_vec()),
             Some(reconfiguration) if !reconfiguration.is_ready(overlay.next_generation()) => {
@@ -210,17 +215,17 @@ impl Chain {
             return false;
         }
         let has_reconfiguration =
-            self.blocks.overlay(parent).is_some_and(|it| it.reconfiguration().is_some());
+            self.blocks.overlay(parent).is_some_and(|overlay| overlay.reconfiguration().is_some());
         info.last.is_some() || has_reconfiguration && self.closing_on(parent).is_some()
     }
 
     /// Whether the next block on this parent opens an epoch.
     pub(super) fn must_open(&self, parent: &BlockHash) -> bool {
-        self.end.as_ref().and_then(|end| self.opening_stands_on(end)) == Some(*parent)
+        self.end.as_ref().and_then(|end| self.parent_of_opening(end)) == Some(*parent)
     }
 
     /// The parent of the first block after `end`.
-    fn opening_stands_on(&self, end: &Decided) -> Option<BlockHash> {
+    fn parent_of_opening(&self, end: &Decided) -> Option<BlockHash> {
         let closing = end.as_end()?;
         let is_flawed = self.terms.hooks.has(Flaw::OpeningOnClosing);
         Some(if is_flawed { end.block.hash() } else { closing.last.hash })
@@ -304,7 +309,10 @@ impl Chain {
         parent: &BlockHash,
         end: &Decided,
     ) -> Result<Closing, BlockError> {
-        let closing = end.as_end().filter(|_| end.block.is_intact()).ok_or(BlockError::BadEnd)?;
+        let closing = end.as_end().ok_or(BlockError::BadEnd)?;
+        if !end.block.is_intact() {
+            return Err(BlockError::BadEnd);
+        }
         let overlay = self.blocks.overlay(parent).ok_or(BlockError::UnknownParent)?;
         let context = Context { network: self.terms.network, epoch: overlay.meta().epoch };
         let peers = self.cards(&overlay).iter().map(|card| card.address.peer).collect();
@@ -317,11 +325,12 @@ impl Chain {
             let finalization = end.finalization.as_ref();
             is_own
                 && notarization.verify(&validators, &context, |_| false).is_ok()
-                && finalization
-                    .is_some_and(|it| it.verify(&validators, &context, |_| false).is_ok())
+                && finalization.is_some_and(|finalization| {
+                    finalization.verify(&validators, &context, |_| false).is_ok()
+                })
         };
         let is_right =
-            self.opening_stands_on(end) == Some(*parent) && self.is_closing_on(parent, &closing);
+            self.parent_of_opening(end) == Some(*parent) && self.is_closing_on(parent, &closing);
         if is_right && (is_known || is_signed()) { Ok(closing) } else { Err(BlockError::BadEnd) }
     }
 }
@@ -356,7 +365,7 @@ impl Execution<'_> {
             self.forget_generation(&before);
         }
         let (cards, dice_key, generation) =
-            match reconfiguration.as_ref().and_then(|it| it.preparing.as_ref()) {
+            match reconfiguration.as_ref().and_then(|current| current.preparing.as_ref()) {
                 Some(preparation) => {
                     let next = self.writes.next_generation().expect("it was ready").clone();
                     (preparation.cards.clone(), Some(next.version), next)
@@ -384,6 +393,7 @@ impl Execution<'_> {
         for peer in reconfiguration.iter().flat_map(Reconfiguration::peers) {
             self.writes.remove(StateKey::Proposal(peer));
         }
+        // A validator needs an account to send its proposals and approvals.
         for card in cards.iter() {
             if self.writes.account(&card.address.peer).is_none() {
                 self.writes.set_account(card.address.peer, Account::default());

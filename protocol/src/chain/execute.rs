@@ -133,13 +133,13 @@ impl<'a> Execution<'a> {
         block
     }
 
+    /// Implements [`Flaw::RedrawOnNullify`].
     fn redraw_late_rolls(&mut self) {
         let (pending, view) = (&self.writes.meta().pending, self.slot.view);
         let is_late = |roll: &PendingRoll| roll.view.0 + 2 < view.0;
         if pending.iter().any(is_late) {
-            let redrawn = |roll: &PendingRoll| match is_late(roll) {
-                true => PendingRoll { view, ..*roll },
-                false => *roll,
+            let redrawn = |roll: &PendingRoll| {
+                if is_late(roll) { PendingRoll { view, ..*roll } } else { *roll }
             };
             let pending = List::new(pending.iter().map(redrawn).collect());
             self.writes.meta_mut().pending = pending.expect("the length is unchanged");
@@ -158,10 +158,11 @@ impl<'a> Execution<'a> {
     /// The tables at which a house roll is due, according to the state before this block.
     pub(super) fn due(&self) -> Vec<TableId> {
         let meta = self.below.meta();
-        if meta.dice_key.is_none() || self.dice_rest() || self.rolls_wait() {
+        if meta.dice_key.is_none() || self.are_rolls_paused() || self.rolls_wait() {
             return Vec::new();
         }
         let redraws = self.below.redraws();
+        // Redraws are exempt from the limit on pending rolls (F5).
         if !self.has_room_for_roll() {
             return redraws.collect();
         }
@@ -227,7 +228,8 @@ impl<'a> Execution<'a> {
     pub(super) fn record(&mut self, proof: &CoinProof, memo: &mut Memo) -> Result<(), BlockError> {
         let view = proof.view;
         let Meta { epoch, pending, .. } = self.writes.meta();
-        let Some(&first) = pending.iter().find(|it| (it.epoch, it.view) == (*epoch, view)) else {
+        let Some(&first) = pending.iter().find(|roll| (roll.epoch, roll.view) == (*epoch, view))
+        else {
             return Err(BlockError::NoPendingRoll { view });
         };
         let (due, later): (Vec<PendingRoll>, Vec<PendingRoll>) = pending
@@ -299,7 +301,7 @@ impl<'a> Execution<'a> {
         table: TableId,
         by: Option<(PeerId, Round)>,
     ) -> Result<(), Rejection> {
-        if self.dice_rest() {
+        if self.are_rolls_paused() {
             return Err(Rejection::DiceRest);
         }
         let meta = self.writes.meta();
@@ -331,11 +333,15 @@ impl<'a> Execution<'a> {
         let roll = PendingRoll { epoch, view, key_version, table, round };
         let meta = self.writes.meta_mut();
         let pending =
-            meta.pending.iter().copied().filter(|it| !is_carried(it)).chain([roll]).collect();
+            meta.pending.iter().copied().filter(|other| !is_carried(other)).chain([roll]).collect();
         meta.pending = List::new(pending).expect("checked above that there is room");
         self.effects.rolled.push((table, round));
-        let payer = by.is_none().then(|| self.below.table_payer(table)).flatten();
-        self.usages.extend(payer.map(|payer| Usage { payer, bytes: 0, payment: None }));
+        // A house roll has no transaction whose sender could pay for its block.
+        if by.is_none()
+            && let Some(payer) = self.below.table_payer(table)
+        {
+            self.usages.push(Usage { payer, bytes: 0, payment: None });
+        }
         Ok(())
     }
 
@@ -461,6 +467,7 @@ impl<'a> Execution<'a> {
         }
         let mut payer = self.account(from)?;
         payer.covers(amount)?;
+        // A no-op. Below, the second copy of the account would overwrite the debit.
         if to.peer == from {
             if self.terms.hooks.has(Flaw::ChipsFromNothing) {
                 self.update(from, |account| account.credit(amount));
@@ -489,9 +496,12 @@ impl<'a> Execution<'a> {
             return Ok(());
         }
         let since = self.slot.time;
-        let until = self.writes.name(&sender).map(|before| before.since.plus_millis(NAME_MS));
-        if let Some(until) = until.filter(|until| !is_hosted && since < *until) {
-            return Err(Rejection::NameKept { until });
+        // Only rules 2 limit how often a name changes.
+        if !is_hosted && let Some(before) = self.writes.name(&sender) {
+            let until = before.since.plus_millis(NAME_MS);
+            if since < until {
+                return Err(Rejection::NameKept { until });
+            }
         }
         self.writes
             .set(StateKey::Name(sender), StateEntry::Name(Name { name: name.clone(), since }));
@@ -542,6 +552,7 @@ impl<'a> Execution<'a> {
             .table;
         let funds = game.funds();
         let (settlement, events) = game.settle_with_upkeep(dice, at, timeouts);
+        // A table that has just closed has handed its bank over in the event.
         let bank = match events.last() {
             Some(TableEvent::Closed { bank, .. }) => *bank,
             _ => game.bank(),
@@ -590,8 +601,11 @@ pub(super) fn sender_account(
     account: Option<Account>,
     operation: &Operation,
 ) -> Result<Account, Rejection> {
-    let created = (!operation.needs_account()).then(Account::default);
-    account.or(created).ok_or(Rejection::NoAccount)
+    match account {
+        Some(account) => Ok(account),
+        None if operation.needs_account() => Err(Rejection::NoAccount),
+        None => Ok(Account::default()),
+    }
 }
 
 /// Checks a transaction's nonce and expiry for a block at `height`.

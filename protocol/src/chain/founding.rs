@@ -85,7 +85,10 @@ impl Founding {
     pub(crate) fn implied_greeting(&self, index: ValidatorIndex, quorum: usize) -> Option<u32> {
         let founder = self.founders.get(&index)?;
         let version = founder.closing.unwrap_or(rules::FIRST);
-        let newer = self.founders.values().filter(|it| it.announced.or(it.closing) > Some(version));
+        let newer = self
+            .founders
+            .values()
+            .filter(|other| other.announced.or(other.closing) > Some(version));
         let is_needed = 1 + newer.count() < quorum;
         let insists = founder.announced.is_none() && founder.ordinary > ORDINARY_TURNS;
         (insists && is_needed && version < self.wanted).then_some(version)
@@ -103,7 +106,7 @@ impl Founding {
 
     /// The oldest rules for which this node votes (G2).
     pub(crate) fn oldest(&self) -> u32 {
-        let announced = self.others().filter_map(|it| it.announced);
+        let announced = self.others().filter_map(|founder| founder.announced);
         announced.fold(self.newest_for_quorum(), u32::min)
     }
 
@@ -118,23 +121,27 @@ impl Founding {
     /// The newest rules that at most f founders are known to refuse (G3).
     fn newest_for_quorum(&self) -> u32 {
         let limits = self.others().filter_map(Founder::limit);
-        let mut limits: Vec<u32> = limits.filter(|it| *it < self.wanted).collect();
+        let mut limits: Vec<u32> = limits.filter(|limit| *limit < self.wanted).collect();
         limits.sort_unstable();
         limits.get(self.faults).copied().unwrap_or(self.wanted)
     }
 
     /// The founders to which this node adapts: none if its rules are required (G5).
     fn others(&self) -> impl Iterator<Item = &Founder> {
-        self.founders.values().filter(|_| !self.is_required)
+        if self.is_required { Default::default() } else { self.founders.values() }
     }
 
     /// The founders that have announced older rules than this node wants, or proposed other ones,
     /// with those rules.
     pub(crate) fn dissenters(&self) -> impl Iterator<Item = (ValidatorIndex, u32)> {
         self.founders.iter().filter_map(|(index, founder)| {
-            let older = founder.limit().filter(|it| *it < self.wanted);
-            let proposed = founder.closing.or((founder.ordinary > 0).then_some(rules::FIRST));
-            Some((*index, older.or(proposed).filter(|it| *it != self.wanted)?))
+            let older = founder.limit().filter(|limit| *limit < self.wanted);
+            let proposed = match founder.closing {
+                None if founder.ordinary > 0 => Some(rules::FIRST),
+                closing => closing,
+            };
+            let version = older.or(proposed)?;
+            (version != self.wanted).then_some((*index, version))
         })
     }
 }
@@ -142,8 +149,11 @@ impl Founding {
 impl Founder {
     /// The newest rules for which it seems to vote.
     fn limit(&self) -> Option<u32> {
-        let ordinary = (self.ordinary >= ORDINARY_TURNS).then_some(rules::FIRST);
-        [self.announced, self.closing.or(ordinary)].into_iter().flatten().min()
+        let proposed = match self.closing {
+            None if self.ordinary >= ORDINARY_TURNS => Some(rules::FIRST),
+            closing => closing,
+        };
+        [self.announced, proposed].into_iter().flatten().min()
     }
 }
 

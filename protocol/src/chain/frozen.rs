@@ -75,7 +75,10 @@ impl State {
     /// The rolls that are pending under a retired dice key, and so may never get their coin.
     pub fn stranded_rolls(&self) -> impl Iterator<Item = &PendingRoll> {
         let generation = self.generation();
-        self.meta().pending.iter().filter(move |roll| generation.is_some_and(|it| it.strands(roll)))
+        self.meta()
+            .pending
+            .iter()
+            .filter(move |roll| generation.is_some_and(|generation| generation.strands(roll)))
     }
 
     /// Whether rolls are stranded, and all of them are frozen after the block of `view`.
@@ -86,13 +89,16 @@ impl State {
 
     /// The dealers that are to blame for a stranded roll.
     pub(crate) fn faulty_dealers(&self, roll: &PendingRoll) -> impl Iterator<Item = PeerId> {
-        self.generation().into_iter().flat_map(|it| it.faulty_dealers(roll.key_version))
+        self.generation()
+            .into_iter()
+            .flat_map(|generation| generation.faulty_dealers(roll.key_version))
     }
 
     /// Whether a pending roll could still be redrawn, because its key lacks an attestation or is
     /// retired.
     pub(crate) fn may_redraw(&self, roll: &PendingRoll) -> bool {
-        self.generation().is_some_and(|it| !it.is_key_of(roll) || it.may_be_retired())
+        self.generation()
+            .is_some_and(|generation| !generation.is_key_of(roll) || generation.may_be_retired())
     }
 
     /// See [`Overlay::is_preparation_blocked`].
@@ -123,7 +129,8 @@ impl Overlay<'_> {
     /// Whether a stranded roll keeps the epoch from ending, in the sense of
     /// [`carries_over`](Self::carries_over).
     pub(super) fn is_end_blocked(&self, view: View, next_rules: u32) -> bool {
-        let mut stranded = self.meta().pending.iter().filter(|it| self.freezes_at(it).is_some());
+        let mut stranded =
+            self.meta().pending.iter().filter(|roll| self.freezes_at(roll).is_some());
         stranded.any(|roll| !self.carries_over(roll, view, next_rules))
     }
 
@@ -152,8 +159,10 @@ impl Reconfiguration {
 impl Execution<'_> {
     /// Whether another roll may be pending (F5).
     pub(super) fn has_room_for_roll(&self) -> bool {
-        let has_redraws = self.writes.reconfiguration().is_some_and(|it| it.rules >= rules::REDRAW);
-        let generation = self.writes.generation().filter(|_| has_redraws);
+        let has_redraws =
+            self.writes.reconfiguration().is_some_and(|current| current.rules >= rules::REDRAW);
+        // Before rules 4, every roll counts once, whatever the state of its key.
+        let generation = if has_redraws { self.writes.generation() } else { None };
         has_room(&self.writes.meta().pending, generation, &self.terms.hooks)
     }
 
@@ -168,9 +177,9 @@ impl Execution<'_> {
 
 /// Rolls under a key that may be retired count twice, so that they leave room if they are stranded.
 fn has_room(pending: &[PendingRoll], generation: Option<&Generation>, hooks: &Hooks) -> bool {
-    let unconfirmed = generation.filter(|it| it.may_be_retired());
+    let unconfirmed = generation.filter(|generation| generation.may_be_retired());
     let at_risk =
-        unconfirmed.map_or(0, |key| pending.iter().filter(|it| key.is_key_of(it)).count());
+        unconfirmed.map_or(0, |key| pending.iter().filter(|roll| key.is_key_of(roll)).count());
     !hooks.exceeds(pending.len() + at_risk + 1, MAX_PENDING)
 }
 

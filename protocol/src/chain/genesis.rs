@@ -245,7 +245,7 @@ impl Genesis {
     /// All initial balances, allocated or inherited. They fix the total supply of chips.
     pub fn accounts(&self) -> impl Iterator<Item = (PeerId, Chips)> + '_ {
         let allocated = self.allocations.iter().map(|(address, chips)| (address.peer, *chips));
-        let heirs = self.inheritance().into_iter().flat_map(|it| &it.heirs);
+        let heirs = self.inheritance().into_iter().flat_map(|inheritance| &inheritance.heirs);
         allocated.chain(heirs.map(|heir| (heir.peer, heir.balance)))
     }
 
@@ -294,7 +294,7 @@ impl Genesis {
         for (peer, amount) in self.accounts() {
             writes.set_account(peer, Account::holding(amount));
         }
-        for heir in self.inheritance().iter().flat_map(|it| &it.heirs) {
+        for heir in self.inheritance().iter().flat_map(|inheritance| &inheritance.heirs) {
             if let Some(name) = &heir.name {
                 writes.set(StateKey::Name(heir.peer), StateEntry::Name(name.clone()));
             }
@@ -355,7 +355,7 @@ impl Genesis {
                 return Err(GenesisError::TooLittleWork(address.peer));
             }
         }
-        let mut heirs = self.inheritance().into_iter().flat_map(|it| &it.heirs);
+        let mut heirs = self.inheritance().into_iter().flat_map(|inheritance| &inheritance.heirs);
         if let Some(heir) = heirs.find(|heir| !seen.insert(heir.peer)) {
             return Err(GenesisError::SameAccount(heir.peer));
         }

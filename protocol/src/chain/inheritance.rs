@@ -42,7 +42,10 @@ impl Inheritance {
     pub fn of(header: &Header, state: &State) -> Self {
         let mut balances: BTreeMap<PeerId, Chips> = BTreeMap::new();
         for (key, entry) in state.entries_from(StateKey::Meta) {
-            for (owner, chips) in owners(key, entry).into_iter().filter(|it| it.1 > Chips::ZERO) {
+            for (owner, chips) in owners(key, entry) {
+                if chips == Chips::ZERO {
+                    continue;
+                }
                 let balance = balances.entry(owner).or_default();
                 *balance = balance.checked_add(chips).expect("a state's chips fit in 64 bits");
             }
@@ -62,6 +65,7 @@ impl Inheritance {
     /// Leaves out accounts in order of balance and key, until the encoding is `bytes` shorter.
     /// Otherwise one player could prevent every successor by spreading chips over many keys.
     pub(super) fn shrink_by(&mut self, bytes: usize) {
+        // The list's length prefix is a varint, so it may get shorter too.
         let prefix_bytes = |count: usize| encode(&(count as u64)).len();
         let (count, mut freed) = (self.heirs.len(), 0);
         self.heirs.sort_unstable_by_key(|heir| Reverse((heir.balance, heir.peer)));

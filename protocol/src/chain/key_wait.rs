@@ -99,7 +99,8 @@ impl Chain {
     ) {
         let Some(key) = self.new_unconfirmed_key(parent) else { return };
         // A voter that still waits refuses a roll, and such a leader proposes nothing.
-        let may_be_refusal = proposal.map_or(!key.has_rolled, |it| it.commitments.has_rolls);
+        let may_be_refusal =
+            proposal.map_or(!key.has_rolled, |header| header.commitments.has_rolls);
         if may_be_refusal
             && self.key_wait.failures.last != view
             && self.rolls_wait_until(parent).is_none()
@@ -149,13 +150,15 @@ impl Chain {
         let applies = self.has_policies
             && self.state().rules() >= rules::TIMED_STAGES
             && !self.terms.hooks.has_later(LaterFlaw::ComplaintIgnored);
-        self.records.complaints().filter(move |_| applies)
+        applies.then(|| self.records.complaints()).into_iter().flatten()
     }
 
     /// One such complaint, which is enough to keep a leader from proposing rolls.
     pub(crate) fn blocking_complaint(&self) -> Option<&SignedRecord> {
-        let is_spread = !self.terms.hooks.has_later(LaterFlaw::ComplaintNotSpread);
-        self.blocking_complaints().next().filter(|_| is_spread).map(VerifiedRecord::signed)
+        if self.terms.hooks.has_later(LaterFlaw::ComplaintNotSpread) {
+            return None;
+        }
+        self.blocking_complaints().next().map(VerifiedRecord::signed)
     }
 
     /// Whether a block that has not run yet could include such a complaint. Its rolls would be
@@ -169,7 +172,10 @@ impl Chain {
         let info = self.blocks.info(parent)?;
         let key = info.key?;
         let is_new = info.slot.time.max(self.clock) < key.since.plus_millis(self.key_wait_ms());
-        (is_new && self.blocks.overlay(parent)?.generation()?.awaits_attestations()).then_some(key)
+        if !is_new {
+            return None;
+        }
+        self.blocks.overlay(parent)?.generation()?.awaits_attestations().then_some(key)
     }
 
     fn key_of(&self, parent: &BlockHash, block: &Execution<'_>) -> Option<KeyAge> {
@@ -201,16 +207,20 @@ impl Chain {
         let members = (0..).map(ValidatorIndex).zip(generation.members.iter());
         // This runs after every event, so it walks both sorted lists instead of searching.
         let mut attested = generation.attested.iter().peekable();
-        let mut missing =
-            members.filter(|(index, _)| attested.next_if(|it| *it == index).is_none());
-        // A member that has dealt was there a moment ago, even if its votes do not arrive.
-        let left_at = |index, peer| {
-            self.key_wait.absences.get(&peer).filter(|_| !generation.deals.contains_key(&index))
-        };
-        let latest = missing.try_fold(None, |latest: Option<BlockTime>, (index, it)| {
-            left_at(index, it.peer).map(|left| latest.max(Some(*left)))
-        });
-        Some(latest.flatten().map_or(key.since, |latest| latest.min(key.since)))
+        let missing =
+            members.filter(|(index, _)| attested.next_if(|next| *next == index).is_none());
+        let mut latest: Option<BlockTime> = None;
+        for (index, member) in missing {
+            let Some(&left) = self.key_wait.absences.get(&member.peer) else {
+                return Some(key.since);
+            };
+            // A member that has dealt was there a moment ago, even if its votes do not arrive.
+            if generation.deals.contains_key(&index) {
+                return Some(key.since);
+            }
+            latest = latest.max(Some(left));
+        }
+        Some(latest.map_or(key.since, |latest| latest.min(key.since)))
     }
 
     /// The local clock counts as well as the block's time: refused blocks do not advance block
@@ -233,14 +243,16 @@ impl Execution<'_> {
     pub(super) fn rolls_wait(&self) -> bool {
         match self.policy.roll_guard {
             RollGuard::Nothing => false,
-            RollGuard::Complaint => self.writes.generation().is_some_and(|it| it.has_complaint()),
+            RollGuard::Complaint => {
+                self.writes.generation().is_some_and(|generation| generation.has_complaint())
+            }
             RollGuard::Attestations => self.is_key_unconfirmed(),
         }
     }
 
     /// Whether a complaint can still retire the dice key, or has done so in this block.
     pub(super) fn is_key_unconfirmed(&self) -> bool {
-        self.writes.generation().is_some_and(|it| it.may_be_retired())
+        self.writes.generation().is_some_and(|generation| generation.may_be_retired())
     }
 
     fn opens_epoch(&self) -> bool {

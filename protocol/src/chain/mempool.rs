@@ -205,7 +205,7 @@ impl Mempool {
                 | Operation::Approve { .. }
                 | Operation::WithdrawApproval { .. }
                 | Operation::Accuse { .. }
-        ) && self.by_sender.get(&sender.peer).is_some_and(|it| it.claim.is_validator)
+        ) && self.by_sender.get(&sender.peer).is_some_and(|sender| sender.claim.is_validator)
     }
 
     /// Whether [`has_room`](Self::has_room) holds for every sender and a weight of 1.
@@ -226,7 +226,7 @@ impl Mempool {
             return true;
         }
         let is_ready = sender.is_none_or(|sender| sender.readiness == Readiness::Ready);
-        let (count, weight) = sender.map_or((0, 0), |it| (it.pending.len(), it.weight));
+        let (count, weight) = sender.map_or((0, 0), |sender| (sender.pending.len(), sender.weight));
         let rank = Rank::new(is_ready, count + 1, weight + more, claim.chips);
         !self.is_overfull() && self.evictable.first().is_some_and(|(lowest, _)| *lowest < rank)
     }
@@ -279,7 +279,9 @@ impl Mempool {
 
     /// Removes a transaction that could still be included.
     pub(super) fn evict(&mut self, id: &TransactionId) -> Option<VerifiedTransaction> {
-        self.remove(id).inspect(|_| self.evictions += 1).map(Arc::unwrap_or_clone)
+        let transaction = self.remove(id)?;
+        self.evictions += 1;
+        Some(Arc::unwrap_or_clone(transaction))
     }
 
     pub(super) const fn evictions(&self) -> u64 {
@@ -297,7 +299,7 @@ impl Mempool {
     /// Records that a transaction has caused demand for a block.
     pub(super) fn note_content(&mut self, peer: &PeerId, nonce: Nonce) {
         if let Some(pending) =
-            self.by_sender.get_mut(peer).and_then(|it| it.pending.get_mut(&nonce))
+            self.by_sender.get_mut(peer).and_then(|sender| sender.pending.get_mut(&nonce))
         {
             pending.was_content = true;
         }
@@ -307,9 +309,13 @@ impl Mempool {
     /// had.
     pub(super) fn set_awaits_relay(&mut self, signed: &SignedTransaction, awaits: bool) -> bool {
         let Some((peer, nonce)) = self.by_id.get(&signed.id()) else { return false };
-        let pending = self.by_sender.get_mut(peer).and_then(|it| it.pending.get_mut(nonce));
-        let same = pending.filter(|it| it.transaction.signed() == signed);
-        same.is_some_and(|it| core::mem::replace(&mut it.awaits_relay, awaits))
+        let pending = self.by_sender.get_mut(peer).and_then(|sender| sender.pending.get_mut(nonce));
+        let Some(pending) = pending else { return false };
+        // An id does not cover the signature, so this may be another copy.
+        if pending.transaction.signed() != signed {
+            return false;
+        }
+        core::mem::replace(&mut pending.awaits_relay, awaits)
     }
 
     /// The sender of a transaction, if the transaction has caused demand for a block.
@@ -338,10 +344,16 @@ impl Mempool {
     /// The senders that may have no valid transaction, each with its unpinned ones that arrived at
     /// or before the finalized height `until`.
     pub(super) fn stuck(&self, until: Height) -> Vec<(PeerId, BTreeSet<TransactionId>)> {
-        let is_stuck = |it: &&Sender| it.readiness != Readiness::Ready;
+        let is_stuck = |sender: &&Sender| sender.readiness != Readiness::Ready;
         let senders = self.by_sender.values().filter(is_stuck).map(|sender| {
-            let old = sender.pending.values().filter(|it| !it.is_pinned && it.since <= until);
-            (sender.claim.peer, old.map(|it| it.transaction.id()).collect::<BTreeSet<_>>())
+            let old = sender
+                .pending
+                .values()
+                .filter(|pending| !pending.is_pinned && pending.since <= until);
+            (
+                sender.claim.peer,
+                old.map(|pending| pending.transaction.id()).collect::<BTreeSet<_>>(),
+            )
         });
         senders.filter(|(_, old)| !old.is_empty()).collect()
     }
@@ -358,11 +370,11 @@ impl Mempool {
     pub(super) fn senders(&self, first: PeerId) -> Vec<PeerId> {
         let (from, before) = (self.by_sender.range(first..), self.by_sender.range(..first));
         let mut senders: Vec<&Sender> = from.chain(before).map(|(_, sender)| sender).collect();
-        senders.sort_by_key(|it| {
+        senders.sort_by_key(|sender| {
             (
-                it.readiness != Readiness::Ready,
-                it.readiness != Readiness::Shared,
-                !it.claim.is_validator,
+                sender.readiness != Readiness::Ready,
+                sender.readiness != Readiness::Shared,
+                !sender.claim.is_validator,
             )
         });
         senders.into_iter().map(|sender| sender.claim.peer).collect()
@@ -385,7 +397,7 @@ impl Mempool {
             // wait.
             let is_recent = |since: Height| height.0 < since.0.saturating_add(GAP_BLOCKS);
             let waits = nonce.0 > last.0.saturating_add(1)
-                && rest.clone().all(|(_, it)| is_recent(it.since));
+                && rest.clone().all(|(_, later)| is_recent(later.since));
             *last = *nonce;
             rest.next();
             (!waits).then_some(&*pending.transaction)
@@ -394,7 +406,8 @@ impl Mempool {
 
     /// The pending transactions of one sender, by nonce.
     pub(super) fn of(&self, peer: &PeerId) -> impl Iterator<Item = &VerifiedTransaction> + use<'_> {
-        let pending = self.by_sender.get(peer).into_iter().flat_map(|it| it.pending.values());
+        let pending =
+            self.by_sender.get(peer).into_iter().flat_map(|sender| sender.pending.values());
         pending.map(|pending| &*pending.transaction)
     }
 
@@ -403,7 +416,9 @@ impl Mempool {
         &self,
     ) -> impl Iterator<Item = (&PeerId, impl Iterator<Item = &VerifiedTransaction>)> {
         let senders = self.by_sender.iter();
-        senders.map(|(peer, sender)| (peer, sender.pending.values().map(|it| &*it.transaction)))
+        senders.map(|(peer, sender)| {
+            (peer, sender.pending.values().map(|pending| &*pending.transaction))
+        })
     }
 
     /// All pending transactions, by sender and nonce.
@@ -416,6 +431,7 @@ impl Mempool {
     /// continues where the last one stopped. Those of blocked senders are omitted unless pinned:
     /// otherwise neighbours would keep restoring what the others evict.
     pub(super) fn offer(&mut self, count: usize) -> Vec<VerifiedTransaction> {
+        // A quarter is left for relayed transactions, so that pinned ones cannot starve them.
         let pinned = self.next_offers(true, count - count / 4);
         let relayed = self.next_offers(false, count - pinned.len());
         pinned.into_iter().chain(relayed).collect()
@@ -428,9 +444,11 @@ impl Mempool {
         let all = after.chain(self.by_id.iter()).take(self.len());
         let offers = all.filter_map(|(_, (peer, nonce))| {
             let sender = self.by_sender.get(peer)?;
-            let pending = sender.pending.get(nonce).filter(|it| it.is_pinned == pinned)?;
-            (pinned || sender.readiness != Readiness::Blocked)
-                .then(|| (*pending.transaction).clone())
+            let pending = sender.pending.get(nonce)?;
+            if pending.is_pinned != pinned || (!pinned && sender.readiness == Readiness::Blocked) {
+                return None;
+            }
+            Some((*pending.transaction).clone())
         });
         let offers: Vec<VerifiedTransaction> = offers.take(count).collect();
         self.offered[usize::from(pinned)] = offers.last().map(VerifiedTransaction::id).or(last);

@@ -31,9 +31,9 @@ pub(super) struct RangeProof {
 
 impl Proof {
     /// Builds the proof for the leaf at `index` of a list whose length `leaves` is a power of two.
-    /// `beside` are the siblings of its path, from the bottom up.
-    pub(super) fn of(index: u16, leaves: u16, beside: Vec<Hash>) -> Self {
-        let siblings = List::new(beside).expect("fewer than 2^32 leaves have at most 32 levels");
+    /// `siblings` are those of its path, from the bottom up.
+    pub(super) fn of(index: u16, leaves: u16, siblings: Vec<Hash>) -> Self {
+        let siblings = List::new(siblings).expect("fewer than 2^32 leaves have at most 32 levels");
         Self { index: index.into(), leaves: leaves.into(), siblings }
     }
 
@@ -50,6 +50,7 @@ impl Proof {
         let mut siblings = self.siblings.iter();
         let (mut index, mut width, mut node) = (self.index, self.leaves, leaf);
         while width > 1 {
+            // The last node of a level of odd width has no sibling, and moves up unchanged.
             if index ^ 1 < width {
                 let sibling = siblings.next()?;
                 node = if index % 2 == 0 { join(&node, sibling) } else { join(sibling, &node) };
@@ -142,7 +143,10 @@ pub(super) fn levels(leaves: Vec<Hash>) -> Vec<Vec<Hash>> {
 
 /// As [`prove`], from the [`levels`] of the tree.
 pub(super) fn prove_in(levels: &[Vec<Hash>], index: usize) -> Option<Proof> {
-    let leaves = levels.first().filter(|leaves| index < leaves.len())?;
+    let leaves = levels.first()?;
+    if index >= leaves.len() {
+        return None;
+    }
     let siblings = levels.iter().zip(0..).filter_map(|(level, up)| level.get((index >> up) ^ 1));
     let siblings = List::new(siblings.copied().collect());
     let siblings = siblings.expect("fewer than 2^32 leaves have at most 32 levels");

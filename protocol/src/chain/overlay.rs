@@ -226,7 +226,9 @@ impl<'a> Writes<'a> {
         entries.retain(|key, entry| {
             let (bucket, after) = (bucket_of(key), entry.as_ref().map(|entry| entry.leaf(key)));
             let differs = after != tree.bucket(bucket).leaf(key);
-            changes.extend(differs.then_some((bucket, (*key, after))));
+            if differs {
+                changes.push((bucket, (*key, after)));
+            }
             differs
         });
         let (tree, root) = tree.change_buckets(changes);

@@ -84,8 +84,10 @@ impl Execution<'_> {
     /// members would not do: anyone can start a game and add any key to it.
     fn may_use_reserve(&self, owner: PeerId) -> bool {
         let game = self.writes.entry(&StateKey::Game(owner)).and_then(StateEntry::game);
-        let cards =
-            self.writes.reconfiguration().map_or(&self.terms.founders[..], |it| &it.cards[..]);
+        let cards = self
+            .writes
+            .reconfiguration()
+            .map_or(&self.terms.founders[..], |current| &current.cards[..]);
         cards.iter().map(|card| card.address.peer).any(|validator| {
             let member = game.and_then(|game| game.members.get(&validator));
             validator == owner || member.is_some_and(|member| member.net.overall != 0)

@@ -24,7 +24,7 @@ const LENGTHS_BYTES: usize = 8;
 const LENGTH_BYTES: usize = 2;
 
 /// A lower bound of a transaction's size: its sender's key and its signature.
-const LEAST_TRANSACTION_BYTES: usize = 32 + 64;
+const MIN_TRANSACTION_BYTES: usize = 32 + 64;
 
 /// Maximum number of transactions that a leader tries per block, including rejected ones.
 const ATTEMPTS: usize = 2048;
@@ -58,11 +58,12 @@ pub(super) fn propose(
     memo: &mut Memo,
 ) -> (Body, Commitments) {
     let fits = "counted while they were chosen";
-    let (coins, size) = record(&mut block, coins, memo);
+    let (coins, size) = add_coins(&mut block, coins, memo);
     let (records, transactions, rolls) = match waiting {
         Some(mut content) => {
-            let (records, size) = generate(&mut block, &content.records, size, memo);
-            (records, fill(&mut block, &mut content, parent, size), roll(&mut block, content.due))
+            let (records, size) = add_records(&mut block, &content.records, size, memo);
+            let transactions = add_transactions(&mut block, &mut content, parent, size);
+            (records, transactions, add_house_rolls(&mut block, content.due))
         }
         None => (Vec::new(), Vec::new(), Vec::new()),
     };
@@ -77,7 +78,7 @@ pub(super) fn propose(
 }
 
 /// Records the coins that rolls wait for: always one, and more while there is room.
-fn record(
+fn add_coins(
     block: &mut Execution<'_>,
     coins: Vec<CoinProof>,
     memo: &mut Memo,
@@ -97,7 +98,7 @@ fn record(
 
 /// Selects DKG records: always one, and more while there is room. The rest come first in the next
 /// block.
-fn generate(
+fn add_records(
     block: &mut Execution<'_>,
     records: &[&VerifiedRecord],
     mut size: usize,
@@ -117,7 +118,7 @@ fn generate(
 }
 
 /// Takes transactions from the senders in turn. The first sender differs from block to block.
-fn fill(
+fn add_transactions(
     block: &mut Execution<'_>,
     content: &mut Content<'_>,
     parent: &BlockHash,
@@ -131,7 +132,7 @@ fn fill(
         .map(|peer| (peer, mempool.queue(&peer, block.nonce(&peer), block.slot().height), 0));
     let mut turns: VecDeque<_> = queues.collect();
     while let Some((peer, mut queue, mut tried)) = turns.pop_front() {
-        if chosen.len() == limits::BLOCK_TRANSACTIONS || size + LEAST_TRANSACTION_BYTES > *limit {
+        if chosen.len() == limits::BLOCK_TRANSACTIONS || size + MIN_TRANSACTION_BYTES > *limit {
             break;
         }
         // A turn lasts until a transaction is valid. If one has to wait, so do all after it: a
@@ -176,7 +177,7 @@ fn fill(
 
 /// Executes the house rolls that are due. Where their work is limited, the most overdue go first,
 /// so that crowded tables cannot starve others.
-fn roll(block: &mut Execution<'_>, mut due: Vec<TableId>) -> Vec<TableId> {
+fn add_house_rolls(block: &mut Execution<'_>, mut due: Vec<TableId>) -> Vec<TableId> {
     if block.has_limits() {
         due.sort_by_cached_key(|id| block.writes.table(*id).map(|entry| entry.table.deadline()));
     }

@@ -82,7 +82,10 @@ impl Execution<'_> {
     /// The oldest empty account, if there are too many and its transactions have expired.
     fn next_to_prune(&self) -> Option<PeerId> {
         let (queue, limits) = (self.empty_accounts(), self.terms.hooks.account_limits());
-        let oldest = queue.oldest.filter(|_| queue.count > limits.kept)?;
+        if queue.count <= limits.kept {
+            return None;
+        }
+        let oldest = queue.oldest?;
         // A simulated hostile leader executes blocks of any height.
         let idle = self.slot.height.0.saturating_sub(self.position(oldest)?.since.0);
         (idle >= limits.idle_blocks).then_some(oldest)
@@ -91,28 +94,33 @@ impl Execution<'_> {
     /// Whether anything else in the state needs this account, so that it must not be removed.
     fn is_in_use(&self, peer: &PeerId) -> bool {
         let is_validator = self.writes.reconfiguration().is_some_and(|reconfiguration| {
-            let prepared = reconfiguration.preparing.iter().flat_map(|it| it.cards.iter());
-            let proposals = reconfiguration.peers().filter_map(|it| self.writes.proposal(&it));
-            let proposed = proposals.flat_map(|it| it.change.join.iter());
+            let prepared = reconfiguration.preparing.iter().flat_map(|next| next.cards.iter());
+            let proposals =
+                reconfiguration.peers().filter_map(|proposer| self.writes.proposal(&proposer));
+            let proposed = proposals.flat_map(|proposal| proposal.change.join.iter());
             reconfiguration
                 .cards
                 .iter()
                 .chain(prepared)
                 .chain(proposed)
-                .any(|it| it.address.peer == *peer)
+                .any(|card| card.address.peer == *peer)
         });
         // A player keeps the seat until the last bet is decided.
         let mut tables = self.writes.tables_near(*peer);
         is_validator
-            || self.writes.entry(&StateKey::Game(*peer)).is_some_and(|it| it.chips() > Chips::ZERO)
+            || self
+                .writes
+                .entry(&StateKey::Game(*peer))
+                .is_some_and(|game| game.chips() > Chips::ZERO)
             || tables.any(|entry| {
-                entry.owner == *peer || entry.table.seats().iter().any(|it| it.player.0 == peer.0)
+                entry.owner == *peer
+                    || entry.table.seats().iter().any(|seat| seat.player.0 == peer.0)
             })
     }
 
     fn enqueue(&mut self, peer: PeerId) {
         let EmptyAccounts { count, oldest, newest } = self.empty_accounts();
-        self.relink(newest, |it| it.newer = Some(peer));
+        self.relink(newest, |neighbour| neighbour.newer = Some(peer));
         let position = EmptyAccount { since: self.slot.height, older: newest, newer: None };
         self.writes.set(StateKey::EmptyAccount(peer), StateEntry::EmptyAccount(position));
         let (oldest, newest) = (oldest.or(Some(peer)), Some(peer));
@@ -123,8 +131,8 @@ impl Execution<'_> {
     fn dequeue(&mut self, peer: PeerId) {
         let Some(EmptyAccount { older, newer, .. }) = self.position(peer) else { return };
         self.writes.remove(StateKey::EmptyAccount(peer));
-        self.relink(older, |it| it.newer = newer);
-        self.relink(newer, |it| it.older = older);
+        self.relink(older, |neighbour| neighbour.newer = newer);
+        self.relink(newer, |neighbour| neighbour.older = older);
         let EmptyAccounts { count, oldest, newest } = self.empty_accounts();
         self.set_empty_accounts(EmptyAccounts {
             count: count - 1,

@@ -174,7 +174,7 @@ impl Reconfiguration {
     /// Whether a change only removes marked validators, while no other change is being prepared.
     /// That needs no approval, since it never makes the quorum larger. From rules 3 on, it may
     /// remove at most f validators.
-    fn only_leaves_out(&self, change: &Change) -> bool {
+    fn only_removes_marked(&self, change: &Change) -> bool {
         let (hash, count) = (change.hash(), self.cards.len());
         let fewest = if self.rules >= rules::HOSTED { usize::from(threshold(count)) } else { 1 };
         change.join.is_empty()
@@ -197,7 +197,7 @@ impl Reconfiguration {
         proposal: &Proposal,
         generation: Option<&Generation>,
     ) -> (usize, Vec<PeerId>) {
-        let is_free = self.only_leaves_out(&proposal.change) && !self.guards_redraw(generation);
+        let is_free = self.only_removes_marked(&proposal.change) && !self.guards_redraw(generation);
         let quorum = if is_free { 1 } else { usize::from(threshold(self.cards.len())) };
         let approved = self.peers().filter(|peer| proposal.approvals.contains(peer)).count();
         let joining = proposal.change.join.iter().map(|card| card.address.peer);
@@ -231,7 +231,9 @@ impl Execution<'_> {
             return Err(Rejection::NotAValidator);
         }
         reconfiguration.after(change)?;
-        if let Some(rules) = change.rules.filter(|rules| *rules <= reconfiguration.rules) {
+        if let Some(rules) = change.rules
+            && rules <= reconfiguration.rules
+        {
             return Err(ChangeError::OldRules(rules).into());
         }
         for card in change.join.iter() {
@@ -260,6 +262,7 @@ impl Execution<'_> {
         if !joins && !reconfiguration.has(&sender) {
             return Err(Rejection::NotAValidator);
         }
+        // C6 is policy: such an approval is valid, but gets neither a proposal nor a vote.
         if self.is_superseded(reconfiguration, proposal, &sender) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NoSuchProposal);
@@ -279,14 +282,19 @@ impl Execution<'_> {
         proposer: PeerId,
         change: Hash,
     ) -> Result<(), Rejection> {
-        let reconfiguration = self.writes.reconfiguration().filter(|it| it.rules >= rules::HOSTED);
-        let reconfiguration = reconfiguration.ok_or(Rejection::OldRules)?;
+        let reconfiguration = self.writes.reconfiguration().ok_or(Rejection::OldRules)?;
+        if reconfiguration.rules < rules::HOSTED {
+            return Err(Rejection::OldRules);
+        }
         // Otherwise a validator could approve its own removal and then cancel it.
-        if reconfiguration.preparing.as_ref().is_some_and(|it| it.change == change) {
+        if reconfiguration.preparing.as_ref().is_some_and(|next| next.change == change) {
             return Err(Rejection::AlreadyPreparing);
         }
-        let proposal = self.writes.proposal(&proposer).filter(|it| it.change.hash() == change);
-        let mut proposal = proposal.ok_or(Rejection::NoSuchProposal)?.clone();
+        let proposal = self.writes.proposal(&proposer).ok_or(Rejection::NoSuchProposal)?;
+        if proposal.change.hash() != change {
+            return Err(Rejection::NoSuchProposal);
+        }
+        let mut proposal = proposal.clone();
         let key = StateKey::Proposal(proposer);
         if sender == proposer {
             self.writes.remove(key);
@@ -308,8 +316,10 @@ impl Execution<'_> {
             return;
         }
         for proposer in reconfiguration.peers() {
-            let found = self.writes.proposal(&proposer);
-            let Some(proposal) = found.filter(|it| select(proposer, it)) else { continue };
+            let Some(proposal) = self.writes.proposal(&proposer) else { continue };
+            if !select(proposer, proposal) {
+                continue;
+            }
             let cleared = Proposal { approvals: BTreeSet::new(), ..proposal.clone() };
             self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(cleared)));
         }
@@ -333,10 +343,11 @@ impl Execution<'_> {
         if !is_approved(proposal) || preparing.change == proposal.change.hash() {
             return false;
         }
-        let latest = self.writes.proposal(&preparing.proposer);
-        match latest.filter(|it| it.change.hash() == preparing.change && is_approved(it)) {
-            Some(prepared) => prepared.made >= proposal.made,
-            None => {
+        match self.writes.proposal(&preparing.proposer) {
+            Some(latest) if latest.change.hash() == preparing.change && is_approved(latest) => {
+                latest.made >= proposal.made
+            }
+            Some(_) | None => {
                 reconfiguration.has(approver)
                     && preparing.cards.iter().all(|card| card.address.peer != *approver)
             }
@@ -351,7 +362,8 @@ impl Execution<'_> {
         let (change, rules) = (proposal.change.hash(), proposal.change.rules);
         let cards = reconfiguration.after(&proposal.change).expect("checked when it was proposed");
         self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(proposal)));
-        let is_prepared = reconfiguration.preparing.as_ref().is_some_and(|it| it.change == change);
+        let is_prepared =
+            reconfiguration.preparing.as_ref().is_some_and(|next| next.change == change);
         if lacking > 0 || !silent.is_empty() || is_prepared {
             return;
         }
@@ -394,8 +406,11 @@ impl Execution<'_> {
     /// F2: cancels the preparation and all approvals, in the block that strands a roll. Only a
     /// quorum that knows of the dealer's fault can then cause a redraw.
     pub(super) fn restart_changes(&mut self) {
-        let reconfiguration = self.writes.reconfiguration().filter(|it| it.rules >= rules::REDRAW);
-        let Some(mut reconfiguration) = reconfiguration.cloned() else { return };
+        let Some(reconfiguration) = self.writes.reconfiguration() else { return };
+        if reconfiguration.rules < rules::REDRAW {
+            return;
+        }
+        let mut reconfiguration = reconfiguration.clone();
         self.drop_preparation(&mut reconfiguration);
         self.clear_approvals(&reconfiguration, |_, _| true);
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
@@ -415,7 +430,7 @@ impl Execution<'_> {
 
     /// Whether rolls are paused because the next epoch is ready. All coins are then recorded before
     /// the epoch ends, so that each roll is settled by the validators that hold its key.
-    pub(super) fn dice_rest(&self) -> bool {
+    pub(super) fn are_rolls_paused(&self) -> bool {
         let reconfiguration = self.writes.reconfiguration();
         reconfiguration
             .is_some_and(|reconfiguration| reconfiguration.is_ready(self.writes.next_generation()))

@@ -91,8 +91,9 @@ impl Chain {
     pub(super) fn is_premature(&self, signed: &SignedRecord) -> bool {
         let Some(record) = signed.heading() else { return false };
         let exceeds = |generation: Option<&Generation>, lead: u32| {
-            let generation = generation.filter(|it| it.epoch == record.epoch);
-            generation.is_some_and(|it| record.version.saturating_sub(it.version) > lead)
+            let Some(generation) = generation else { return false };
+            generation.epoch == record.epoch
+                && record.version.saturating_sub(generation.version) > lead
         };
         let state = self.state();
         (exceeds(state.generation(), 1) || exceeds(state.next_generation(), 0))
@@ -212,7 +213,10 @@ fn contradiction(earlier: &VerifiedRecord, later: &VerifiedRecord) -> Option<Evi
         // After a restart an honest validator may leave out a complaint that others have made.
         (Statement::Attest(_), _) | (_, Statement::Attest(_)) => false,
     };
-    (twice && one.version == other.version).then(|| Evidence {
+    if !twice || one.version != other.version {
+        return None;
+    }
+    Some(Evidence {
         author: one.author,
         offence: Offence::TwoDeals,
         records: vec![earlier.signed().clone(), later.signed().clone()],

@@ -21,7 +21,9 @@ pub struct Replica {
     /// Supplies the settings and caches that execution needs. It stays at genesis.
     chain: Chain,
     state: State,
-    tip: (BlockHash, Slot),
+    /// The hash of the newest block.
+    tip: BlockHash,
+    slot: Slot,
     /// The state root in the newest header.
     root: Hash,
     /// The keys that were written since the tree was last updated, with duplicates.
@@ -35,19 +37,22 @@ impl Replica {
     pub fn new(genesis: &Genesis) -> Self {
         let mut chain = Chain::new(genesis);
         chain.memo.is_replaying = true;
-        let (state, tip) = (chain.state().clone(), chain.finalized());
-        Self { chain, root: state.root(), state, tip, stale: Vec::new(), distinct: 0 }
+        let state = chain.state().clone();
+        let (tip, slot) = chain.finalized();
+        Self { chain, root: state.root(), state, tip, slot, stale: Vec::new(), distinct: 0 }
     }
 
     /// Continues from the state after the final block with this header.
     pub fn adopt(&mut self, header: &Header, state: State) {
         (self.stale, self.distinct, self.state) = (Vec::new(), 0, state);
-        (self.tip, self.root) = ((header.hash(), slot(header)), header.commitments.state);
+        self.tip = header.hash();
+        self.slot = slot(header);
+        self.root = header.commitments.state;
     }
 
     /// The slot of the newest block.
     pub const fn slot(&self) -> Slot {
-        self.tip.1
+        self.slot
     }
 
     /// The state after the newest block. Its root and proofs are valid only after
@@ -66,7 +71,7 @@ impl Replica {
         header: &Header,
         bytes: &[u8],
     ) -> Result<(Body, Effects), BlockError> {
-        if header.parent.hash != self.tip.0 {
+        if header.parent.hash != self.tip {
             return Err(BlockError::UnknownParent);
         }
         if Header::body_hash(bytes) != header.body {
@@ -81,6 +86,7 @@ impl Replica {
         }
         let Commitments { transactions, state, .. } = header.commitments;
         let outcome = block.run(&body, transactions, &self.chain.mempool, &mut self.chain.memo)?;
+        // Hashing is deferred, so the state root is left to `check_root`.
         if (Commitments { state, ..outcome.commitments }) != header.commitments {
             return Err(BlockError::WrongCommitments);
         }
@@ -89,7 +95,9 @@ impl Replica {
             self.compact();
         }
         self.state.apply_unhashed(outcome.delta);
-        (self.tip, self.root) = ((header.hash(), slot(header)), state);
+        self.tip = header.hash();
+        self.slot = slot(header);
+        self.root = state;
         Ok((body, outcome.effects))
     }
 

@@ -53,7 +53,8 @@ impl Draft<'_> {
     pub fn record(&mut self, signed: &SignedRecord) -> bool {
         let generations = [self.block.writes.generation(), self.block.writes.next_generation()];
         let verified = self.memo.record_of(signed, self.block.terms.network, generations);
-        verified.is_some_and(|it| it.is_ok_and(|it| self.block.key_generation(&it).is_ok()))
+        let Some(Ok(record)) = verified else { return false };
+        self.block.key_generation(&record).is_ok()
     }
 
     /// Verifies and executes a transaction.
@@ -109,7 +110,11 @@ impl Chain {
         let opened = match Body::after_end(body).ok()? {
             None => None,
             Some((end, _)) => {
-                Some((end.as_end().filter(|it| self.is_closing_on(&parent.hash, it))?, end))
+                let closing = end.as_end()?;
+                if !self.is_closing_on(&parent.hash, &closing) {
+                    return None;
+                }
+                Some((closing, end))
             }
         };
         let slot = Slot { view, height, time };

@@ -496,7 +496,8 @@ impl State {
 
     /// Updates the tree for the entries at `keys`, which may have changed or been removed.
     pub(super) fn rehash(&mut self, keys: impl Iterator<Item = StateKey>) {
-        let leaves = keys.map(|key| (key, self.entry(&key).map(|it| it.leaf(&key)))).collect();
+        let leaves =
+            keys.map(|key| (key, self.entry(&key).map(|entry| entry.leaf(&key)))).collect();
         let (delta, _) = TreeView { base: self.tree(), deltas: Vec::new() }.change(&leaves);
         Arc::make_mut(&mut self.content).tree.apply(delta);
     }

@@ -116,7 +116,7 @@ impl Succession {
         let cards = List::new(cards).map_err(|_| GenesisError::TooLarge)?;
         let genesis = successor(predecessor, &header, state, name, cards);
         genesis.check()?;
-        let entries = state.entries_from(StateKey::Meta).map(|(key, it)| (*key, it.clone()));
+        let entries = state.entries_from(StateKey::Meta).map(|(key, entry)| (*key, entry.clone()));
         let (predecessor, entries) = (predecessor.clone(), entries.collect());
         Ok(Self { genesis, predecessor, header, finality, entries, key: None })
     }
@@ -159,10 +159,11 @@ impl Succession {
         // Former validators can sign any height in their own epoch, or end it early.
         let is_cut_off = |own: &Header| {
             let next = own.epoch.0 + 1;
-            closings.iter().any(|it| it.epoch.0 == next && it.height < own.height)
+            closings.iter().any(|closing| closing.epoch.0 == next && closing.height < own.height)
                 || own.epoch > inherited.epoch && own.height <= inherited.height
         };
-        let is_contradicted = |known: &Milestone| closings.iter().any(|it| known.contradicts(it));
+        let is_contradicted =
+            |known: &Milestone| closings.iter().any(|closing| known.contradicts(closing));
         if known.iter().any(is_contradicted) || own.is_some_and(is_cut_off) {
             return Some(OwnBlock::Conflicting);
         }
@@ -171,7 +172,9 @@ impl Succession {
                 Some(OwnBlock::Conflicting)
             }
             Some(own) if own.height > inherited.height => Some(OwnBlock::Later),
-            _ if known.iter().any(|it| it.epoch > inherited.epoch) => Some(OwnBlock::Later),
+            _ if known.iter().any(|milestone| milestone.epoch > inherited.epoch) => {
+                Some(OwnBlock::Later)
+            }
             Some(own) if own == inherited => Some(OwnBlock::Same),
             Some(_) => Some(OwnBlock::Earlier),
             None => None,
@@ -202,8 +205,8 @@ impl Succession {
                 let tip = descendants.iter().try_fold(header, |parent, child| {
                     (child.parent.hash == parent.hash()).then_some(child)
                 });
-                tip.is_some_and(|it| {
-                    (finalization.view, finalization.block) == (it.view, it.hash())
+                tip.is_some_and(|tip| {
+                    (finalization.view, finalization.block) == (tip.view, tip.hash())
                 }) && finalization.verify(&validators, &context, |_| false).is_ok()
             }
             Finality::Ended(end) => end
@@ -221,10 +224,13 @@ impl Succession {
         if !self.entries.is_sorted_by(|first, second| first.0 < second.0) {
             return None;
         }
-        let leaves = self.entries.iter().map(|(key, it)| (*key, Some(it.leaf(key)))).collect();
+        let leaves =
+            self.entries.iter().map(|(key, entry)| (*key, Some(entry.leaf(key)))).collect();
         let (_, root) = TreeView { base: &Tree::empty(), deltas: Vec::new() }.change(&leaves);
-        let entries = || self.entries.iter().cloned().collect::<BTreeMap<_, _>>();
-        (root == self.header.commitments.state).then(entries).and_then(State::from_entries)
+        if root != self.header.commitments.state {
+            return None;
+        }
+        State::from_entries(self.entries.iter().cloned().collect::<BTreeMap<_, _>>())
     }
 }
 
@@ -257,7 +263,7 @@ fn difference(given: &Genesis, expected: &Genesis) -> Option<SuccessionError> {
     let (given, expected) = (given.inheritance()?, expected.inheritance()?);
     expected.heirs.iter().chain(&given.heirs).find_map(|heir| {
         let peer = heir.peer;
-        let name = |of: &Inheritance| of.heir(&peer).and_then(|it| it.name.clone());
+        let name = |of: &Inheritance| of.heir(&peer).and_then(|heir| heir.name.clone());
         if given.balance(&peer) != expected.balance(&peer) {
             return Some(SuccessionError::OtherBalance(peer));
         }

@@ -105,7 +105,9 @@ impl<'a> Overlay<'a> {
         let (mut changed, mut unchanged) = (changed.into_iter().peekable(), unchanged.peekable());
         core::iter::from_fn(move || {
             let other = unchanged.peek().copied();
-            changed.next_if(|it| other.is_none_or(|other| *it < other)).or_else(|| unchanged.next())
+            changed
+                .next_if(|next| other.is_none_or(|other| *next < other))
+                .or_else(|| unchanged.next())
         })
     }
 
@@ -130,7 +132,10 @@ impl<'a> Overlay<'a> {
 
     /// Whether any of the `newest` deltas changes this table.
     fn has_changed(&self, id: TableId, newest: usize) -> bool {
-        self.deltas.iter().take(newest).any(|it| it.entries.contains_key(&StateKey::Table(id)))
+        self.deltas
+            .iter()
+            .take(newest)
+            .any(|delta| delta.entries.contains_key(&StateKey::Table(id)))
     }
 }
 

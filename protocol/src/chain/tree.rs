@@ -93,7 +93,7 @@ impl Tree {
     }
 
     /// The siblings of the path from `node` to the top, from the bottom up.
-    pub(super) fn beside(&self, node: u16) -> Vec<Hash> {
+    pub(super) fn siblings(&self, node: u16) -> Vec<Hash> {
         let path = core::iter::successors(Some(node), |node| Some(node / 2));
         let below_top = path.take_while(|node| *node > TOP);
         below_top.map(|node| self.nodes[usize::from(node ^ 1)]).collect()
@@ -105,7 +105,7 @@ impl Tree {
     pub(super) fn subtree(
         buckets: core::ops::Range<u16>,
         leaves: &BTreeMap<StateKey, Hash>,
-        beside: &[Hash],
+        siblings: &[Hash],
         node: u16,
     ) -> Hash {
         let mut contents = vec![Vec::new(); buckets.len()];
@@ -116,12 +116,12 @@ impl Tree {
         while level.len() > 1 {
             level = level.chunks(2).map(|pair| join(&pair[0], &pair[1])).collect();
         }
-        Self::root_above(level[0], beside, node)
+        Self::root_above(level[0], siblings, node)
     }
 
     /// The root of a tree with `hash` at `node` and these hashes beside the path to the top.
-    pub(super) fn root_above(mut hash: Hash, beside: &[Hash], mut node: u16) -> Hash {
-        for sibling in beside {
+    pub(super) fn root_above(mut hash: Hash, siblings: &[Hash], mut node: u16) -> Hash {
+        for sibling in siblings {
             let is_left = node.is_multiple_of(2);
             hash = if is_left { join(&hash, sibling) } else { join(sibling, &hash) };
             node /= 2;
@@ -146,7 +146,7 @@ impl Tree {
         let index = content.keys().binary_search(key).ok()?;
         Some(StateProof {
             entry: content.prove(index..index + 1).into_single(index)?,
-            bucket: Proof::of(bucket, BUCKETS, self.beside(BUCKETS + bucket)),
+            bucket: Proof::of(bucket, BUCKETS, self.siblings(BUCKETS + bucket)),
         })
     }
 }
@@ -168,7 +168,9 @@ impl fmt::Debug for Tree {
 impl TreeView<'_> {
     /// The delta of a block with these changes on top of this view, and the root after it.
     pub(super) fn change(&self, changes: &BTreeMap<StateKey, Option<Hash>>) -> (TreeDelta, Hash) {
-        self.change_buckets(changes.iter().map(|(key, it)| (bucket_of(key), (*key, *it))).collect())
+        self.change_buckets(
+            changes.iter().map(|(key, leaf)| (bucket_of(key), (*key, *leaf))).collect(),
+        )
     }
 
     /// Like [`Self::change`], given the bucket of each key. No key may appear twice.
@@ -183,7 +185,9 @@ impl TreeView<'_> {
         }
         // `nodes` is also a queue: a parent has a lower index than all nodes that precede it.
         let mut next = 0;
-        while let Some((node, hash)) = nodes.get(next).copied().filter(|(node, _)| *node > TOP) {
+        while let Some((node, hash)) = nodes.get(next).copied()
+            && node > TOP
+        {
             let changed = nodes.get(next + 1).filter(|(other, _)| *other == node ^ 1);
             next += 1 + usize::from(changed.is_some());
             let sibling = changed.map_or_else(|| self.node(node ^ 1), |(_, hash)| *hash);

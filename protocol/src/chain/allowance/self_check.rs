@@ -5,7 +5,7 @@ use crate::self_check::{Checked, ensure};
 
 impl Allowances {
     pub(crate) fn self_check(&self) -> Checked {
-        let (shared, _) = self.shared;
+        let shared = self.shared.saved;
         ensure!((-32_000..=256_000).contains(&shared), "the shared allowance has {shared} bytes");
         Ok(())
     }

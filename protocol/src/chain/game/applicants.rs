@@ -67,8 +67,10 @@ impl Execution<'_> {
         if applicants.len() >= APPLICANTS {
             // Current balances count, so the same chips cannot hold several entries.
             let balances = applicants.iter().map(|applicant| balance(applicant.peer())).zip(0..);
-            let poorest = balances.min().filter(|(chips, _)| *chips < balance(sender));
-            applicants.remove(poorest.ok_or(GameRejection::TooManyApplicants)?.1);
+            match balances.min() {
+                Some((chips, poorest)) if chips < balance(sender) => applicants.remove(poorest),
+                Some(_) | None => return Err(GameRejection::TooManyApplicants.into()),
+            };
         }
         card.check(self.terms.proof_of_work_bits).map_err(GameRejection::BadCard)?;
         let expires = self.slot.time.plus_millis(APPLICATION_MS);
@@ -86,7 +88,7 @@ impl Execution<'_> {
             return Err(Rejection::NotAValidator);
         }
         let mut applicants = self.current_applicants();
-        let index = applicants.iter().position(|it| it.peer() == applicant);
+        let index = applicants.iter().position(|listed| listed.peer() == applicant);
         applicants.remove(index.ok_or(GameRejection::NoApplication)?);
         self.set_applicants(applicants);
         Ok(())
@@ -107,7 +109,11 @@ impl Execution<'_> {
 
     fn current_applicants(&self) -> Vec<Applicant> {
         let entry = self.writes.entry(&StateKey::Applicants).and_then(StateEntry::applicants);
-        entry.into_iter().flat_map(|it| it.current(self.slot.time)).copied().collect()
+        entry
+            .into_iter()
+            .flat_map(|applicants| applicants.current(self.slot.time))
+            .copied()
+            .collect()
     }
 
     fn set_applicants(&mut self, applicants: Vec<Applicant>) {

@@ -119,7 +119,7 @@ pub fn claim_outcome(
     if game.is_invited(player) {
         return Err(GameRejection::AlreadyMember);
     }
-    let invitation = game.invitation.as_ref().filter(|it| it.terms.key == *key);
+    let invitation = game.invitation.as_ref().filter(|invitation| invitation.terms.key == *key);
     let invitation = invitation.ok_or(GameRejection::UnknownInvitation)?;
     if invitation.is_revoked {
         return Err(GameRejection::Revoked);

@@ -59,7 +59,10 @@ impl Execution<'_> {
             (true, true) => Err(GameRejection::AlreadyRequested.into()),
             (false, false) => Err(GameRejection::NoRequest.into()),
             (true, false) | (false, true) => {
-                self.game_mut(host).members.entry(sender).and_modify(|it| it.wants_rebuy = wanted);
+                self.game_mut(host)
+                    .members
+                    .entry(sender)
+                    .and_modify(|member| member.wants_rebuy = wanted);
                 Ok(())
             }
         }

@@ -67,7 +67,7 @@ pub struct Member {
     pub last_night: u32,
     /// The chips received as buy-ins and re-buys tonight.
     pub bought_tonight: Chips,
-    /// The same over all nights.
+    /// The chips received as buy-ins and re-buys over all nights.
     pub bought_overall: Chips,
     /// The net winnings at the hosted table.
     pub net: Net,

@@ -59,8 +59,10 @@ impl Game {
         let took_part = |member: &Member| {
             period == Period::Overall || member.last_night == self.night || member.wants_rebuy
         };
-        let listed =
-            self.members.iter().filter(|(it, member)| took_part(member) || stakes.contains_key(it));
+        let listed = self
+            .members
+            .iter()
+            .filter(|(player, member)| took_part(member) || stakes.contains_key(player));
         let row = |(player, member): (&PeerId, &Member)| Standing {
             rank: 0,
             player: *player,
@@ -74,6 +76,7 @@ impl Game {
             wants_rebuy: member.wants_rebuy,
         };
         let mut rows: Vec<Standing> = listed.map(row).collect();
+        // The sort is stable, so tied members stay in key order.
         rows.sort_by_key(|row| Reverse(row.net));
         let mut rank = 1;
         for tied in rows.chunk_by_mut(|one, other| one.net == other.net) {

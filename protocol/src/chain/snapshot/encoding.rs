@@ -73,7 +73,7 @@ impl<'de> Visitor<'de> for PartVisitor {
     fn visit_seq<A: SeqAccess<'de>>(self, mut fields: A) -> Result<Part, A::Error> {
         let id: PartId = next(&mut fields)?;
         let (entries, siblings) = (next(&mut fields)?, next(&mut fields)?);
-        let range = id.is_slice().then(|| next(&mut fields)).transpose()?;
+        let range = if id.is_slice() { Some(next(&mut fields)?) } else { None };
         Ok(Part { id, entries, siblings, range })
     }
 }

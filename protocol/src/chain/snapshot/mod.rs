@@ -199,6 +199,7 @@ impl State {
     pub(crate) fn slice_around(&self, key: &StateKey) -> Option<Part> {
         let id = PartId::holding(key);
         let rank = self.tree().bucket(id.index).rank(key);
+        // A key before the bucket's first entry has only one neighbour.
         self.slice_of(id, rank.saturating_sub(1), rank.min(1) + 1, usize::MAX)
     }
 
@@ -206,7 +207,10 @@ impl State {
         let bucket = self.tree().bucket(id.index);
         let mut keys = bucket.leaves_from(start).take(count).map(|(key, _)| key);
         let (entries, _) = self.take_entries(&mut keys, bytes);
-        let range = (!entries.is_empty()).then(|| bucket.prove(start..start + entries.len()))?;
+        if entries.is_empty() {
+            return None;
+        }
+        let range = bucket.prove(start..start + entries.len());
         self.part_of(PartId { start: Some(start.try_into().ok()?), ..id }, entries, Some(range))
     }
 
@@ -228,7 +232,8 @@ impl State {
     }
 
     fn part_of(&self, id: PartId, entries: Entries, range: Option<RangeProof>) -> Option<Part> {
-        let siblings = List::new(self.tree().beside(id.node())).expect("paths fit the tree depth");
+        let siblings =
+            List::new(self.tree().siblings(id.node())).expect("paths fit the tree depth");
         Some(Part { id, entries: List::new(entries).ok()?, siblings, range })
     }
 
@@ -319,6 +324,7 @@ impl Assembly {
             return Err(PartError);
         }
         match part.next_start() {
+            // Otherwise a server could draw out the download with tiny slices.
             Some(_) if encode(&part.entries).len() < SLICE_BYTES => return Err(PartError),
             Some(next) => {
                 self.received.insert(id, next.max(received));
