@@ -258,15 +258,15 @@ pub struct UnknownBetError;
 
 impl<'de> Deserialize<'de> for Bet {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let is_typed = deserializer.is_human_readable();
-        deserializer.deserialize_str(NameVisitor { is_typed })
+        let is_human_readable = deserializer.is_human_readable();
+        deserializer.deserialize_str(NameVisitor { is_human_readable })
     }
 }
 
 /// Deserializes a name without allocating a length chosen by a peer.
 struct NameVisitor {
     /// Whether the format is human-readable and accepts aliases. Otherwise a bet has one encoding.
-    is_typed: bool,
+    is_human_readable: bool,
 }
 
 impl Visitor<'_> for NameVisitor {
@@ -277,7 +277,7 @@ impl Visitor<'_> for NameVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Bet, E> {
-        if self.is_typed {
+        if self.is_human_readable {
             spoken::whole_bet(text).map_err(E::custom)
         } else {
             text.parse().map_err(E::custom)

@@ -36,10 +36,11 @@ impl<'r> Terms<'r> {
             Bet::PlaceToLose(on) => on.is_point(),
             Bet::DontComeOn(on) | Bet::DontComeOdds(on) => on.is_point() && !rules.crapless,
             Bet::DontPass | Bet::DontPassOdds | Bet::DontCome => !rules.crapless,
-            _ => {
-                !rules.crapless
-                    || !matches!(&terms.decided, Decided::ByHistory(it) if it.follows_the_puck())
-            }
+            _ if !rules.crapless => true,
+            _ => match &terms.decided {
+                Decided::ByHistory(side_bet) => !side_bet.follows_the_puck(),
+                Decided::ByRoll { .. } => true,
+            },
         };
         if !is_offered {
             terms.opens = Opens::NotOffered;
@@ -129,6 +130,7 @@ impl<'r> Terms<'r> {
                 .switchable(WhenOff::Stays, on_come_out(works.hardways))
             }
             Bet::Yes(number) => {
+                // Yes, No and Next pay true odds less 2 %, hence 49/50.
                 let ratio = Ratio::reduced(49 * 6, 50 * number.ways());
                 Self {
                     stays: stays.yes_no,
@@ -413,7 +415,7 @@ fn odds(flat: Bet, number: Number, side: Side, rules: &Rules) -> Terms<'_> {
 }
 
 fn true_odds(number: Number, side: Side) -> Ratio {
-    /// For and against a number, by its ways less one.
+    /// The true odds for and against a number, indexed by its ways minus one.
     const ODDS: [(Ratio, Ratio); 5] = [odds(1), odds(2), odds(3), odds(4), odds(5)];
     const fn odds(ways: u32) -> (Ratio, Ratio) {
         (Ratio::reduced(6, ways), Ratio::reduced(ways, 6))

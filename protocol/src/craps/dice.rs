@@ -489,7 +489,10 @@ impl Rolls {
     pub(super) fn indexes(self) -> impl Iterator<Item = usize> {
         let mut rest = self.0;
         core::iter::from_fn(move || {
-            let index = (rest != 0).then_some(rest.trailing_zeros() as usize)?;
+            if rest == 0 {
+                return None;
+            }
+            let index = rest.trailing_zeros() as usize;
             rest &= rest - 1;
             Some(index)
         })

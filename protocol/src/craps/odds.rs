@@ -88,7 +88,7 @@ impl Offer {
     /// The most that the minimum stake on `bet` can win, with the puck on 6 if it needs a point.
     pub(crate) fn win_at_minimum(bet: Bet, rules: &Rules) -> Chips {
         let terms = Terms::of(bet, rules, Some(Number::Six));
-        Chips(u64::try_from(terms.most(terms.minimum())).unwrap_or(u64::MAX))
+        Chips(u64::try_from(terms.max_profit(terms.minimum())).unwrap_or(u64::MAX))
     }
 
     /// Describes the payout of `bet` under these rules, such as `7 to 6`, with the puck on 6 if it
@@ -209,15 +209,22 @@ pub(super) fn worth(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules
 }
 
 /// A state in which the bet is undecided. Apart from the puck, bets only move to greater states.
-type State = (Bet, Memory, Option<Number>);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct State {
+    bet: Bet,
+    memory: Memory,
+    point: Option<Number>,
+}
 
 /// The outcomes of a roll from a state, in 36ths.
 #[derive(Default)]
 struct Rolled {
     /// The next states, and how many rolls lead to each.
     next: BTreeMap<State, u32>,
-    /// Chips returned, wins and pushes, each summed over the rolls that decide the bet.
-    ends: [u128; 3],
+    /// The chips returned, summed over the rolls that decide the bet.
+    worth: u128,
+    wins: u128,
+    pushes: u128,
 }
 
 /// All states that a bet can reach.
@@ -264,12 +271,12 @@ impl Expected {
 
 impl Chain {
     fn of(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> Self {
-        let start = (bet, wager.memory, point);
+        let start = State { bet, memory: wager.memory, point };
         let follows = follows_the_puck(bet, rules);
         let mut chain = Self { start, states: BTreeMap::new() };
         let mut waiting: BTreeSet<State> = [start].into();
         while let Some(state) = waiting.pop_first() {
-            let (bet, memory, point) = state;
+            let State { bet, memory, point } = state;
             let terms = Terms::of(bet, rules, point);
             let mut rolled = Rolled::default();
             for dice in Dice::all() {
@@ -277,23 +284,24 @@ impl Chain {
                 let roll = Roll { dice, point, after };
                 match decide(&terms, bet, Wager { memory, ..wager }, roll) {
                     After::Decided { result, credited, stays } => {
-                        rolled.ends[0] += credited + stays.map_or(0, |up| up.chips());
-                        rolled.ends[1] += u128::from(result == Outcome::Win);
-                        rolled.ends[2] += u128::from(result == Outcome::Push);
+                        rolled.worth += credited + stays.map_or(0, |up| up.chips());
+                        rolled.wins += u128::from(result == Outcome::Win);
+                        rolled.pushes += u128::from(result == Outcome::Push);
                     }
                     After::Up(bet, wager) => {
                         let memory = match terms.decided {
                             Decided::ByHistory(side_bet) => side_bet.canonical(wager.memory),
                             Decided::ByRoll { .. } => wager.memory,
                         };
-                        let next = (bet, memory, if follows { after } else { point });
-                        assert!((next.0, next.1) >= (state.0, state.1), "bets only move on");
+                        let next =
+                            State { bet, memory, point: if follows { after } else { point } };
+                        assert!((bet, memory) >= (state.bet, state.memory), "bets only move on");
                         *rolled.next.entry(next).or_default() += 1;
                     }
                 }
             }
-            let known = |next: &&State| **next != state && !chain.states.contains_key(*next);
-            waiting.extend(rolled.next.keys().filter(known));
+            let is_new = |next: &&State| **next != state && !chain.states.contains_key(*next);
+            waiting.extend(rolled.next.keys().filter(is_new));
             chain.states.insert(state, rolled);
         }
         chain
@@ -303,8 +311,8 @@ impl Chain {
     /// together, because only the puck can return to an earlier value.
     fn solve(mut self) -> [BigRational; 4] {
         let mut solved: BTreeMap<State, Expected> = BTreeMap::new();
-        while let Some(((bet, memory, _), _)) = self.states.last_key_value() {
-            let together = self.states.split_off(&(*bet, *memory, None));
+        while let Some((last, _)) = self.states.last_key_value() {
+            let together = self.states.split_off(&State { point: None, ..*last });
             let values = solve_together(&together, &solved);
             solved.extend(together.into_keys().zip(values));
         }
@@ -335,8 +343,7 @@ fn solve_together(
     let mut ways: Vec<Vec<BigRational>> = Vec::new();
     let mut known: Vec<Expected> = Vec::new();
     for (row, rolled) in states.values().enumerate() {
-        let [worth, wins, pushes] = rolled.ends;
-        let numerators = [worth, wins, pushes, 36].map(BigInt::from);
+        let numerators = [rolled.worth, rolled.wins, rolled.pushes, 36].map(BigInt::from);
         let mut own = Expected { numerators, denominator: 1.into() };
         let mut to = alloc::vec![nothing.clone(); states.len()];
         to[row] = integer(36);

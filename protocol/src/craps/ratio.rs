@@ -122,9 +122,9 @@ impl Serialize for Ratio {
 
 impl<'de> Deserialize<'de> for Ratio {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let is_typed = deserializer.is_human_readable();
+        let is_human_readable = deserializer.is_human_readable();
         let text = String::deserialize(deserializer)?;
-        let read = if is_typed { spoken::ratio(&text) } else { text.parse().ok() };
+        let read = if is_human_readable { spoken::ratio(&text) } else { text.parse().ok() };
         read.ok_or_else(|| D::Error::custom(RatioError))
     }
 }

@@ -88,6 +88,7 @@ impl Exposure {
     }
 
     pub(super) fn is_covered_by(&self, bank: Chips) -> bool {
+        // The upper bound usually decides, and is much cheaper than `worst`.
         self.wins <= u128::from(bank.0) || self.worst() <= u128::from(bank.0)
     }
 
@@ -99,7 +100,7 @@ impl Exposure {
     }
 
     fn change(&mut self, terms: &Terms<'_>, wager: &Wager, apply: impl Fn(&mut u128, u128)) {
-        let win = terms.most(wager.stake);
+        let win = terms.max_profit(wager.stake);
         apply(&mut self.wins, win);
         let sum = match terms.reserve {
             Reserve::NextRoll => {

@@ -76,7 +76,9 @@ impl RollResult {
             call,
             words: call.words(settlement.dice),
             point: settlement.point_after,
-            moved: moved.map(|it| MovedBet { from: it.from, to: it.to, stake: it.stake }).collect(),
+            moved: moved
+                .map(|bet| MovedBet { from: bet.from, to: bet.to, stake: bet.stake })
+                .collect(),
             net: bets.iter().fold(0, |sum: i64, bet| sum.saturating_add(bet.net)),
             bets,
         }

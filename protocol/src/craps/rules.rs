@@ -266,7 +266,9 @@ impl Rules {
         if let Some(bet) = Bet::all().find(|bet| !Terms::of(*bet, self, None).limit.is_valid()) {
             return Err(RulesError::Limit { bet });
         }
-        if let Some(bet) = self.too_generous().filter(|_| !self.allow_player_edge) {
+        if !self.allow_player_edge
+            && let Some(bet) = self.too_generous()
+        {
             return Err(RulesError::PlayerEdge { bet });
         }
         let caps = Number::ALL.iter().flat_map(|n| [*self.odds.on(*n), *self.dont_odds.on(*n)]);
@@ -290,17 +292,21 @@ impl Rules {
     /// The first bet that may favour the player. Flat bets pay even money and odds pay true
     /// odds, so of these only don't bets without a bar do.
     fn too_generous(&self) -> Option<Bet> {
-        let pays_are_rules = |terms: &Terms<'_>| match terms.reserve {
+        // A crapless table has no don't bets, so its bar does not matter.
+        if self.bar == Bar::None && !self.crapless {
+            return Some(Bet::DontPass);
+        }
+        let has_configurable_payout = |terms: &Terms<'_>| match terms.reserve {
             Reserve::NextRoll | Reserve::InFull => true,
             Reserve::Undecided(_) | Reserve::Number(..) => false,
         };
         let favours_player = |bet: &Bet| {
             let terms = Terms::of(*bet, self, None);
-            terms.opens != Opens::NotOffered && pays_are_rules(&terms) && terms.favours_player()
+            terms.opens != Opens::NotOffered
+                && has_configurable_payout(&terms)
+                && terms.favours_player()
         };
-        let unbarred = self.bar == Bar::None && !self.crapless;
-        let unbarred = unbarred.then_some(Bet::DontPass);
-        unbarred.or_else(|| Bet::all().find(favours_player)).or_else(|| self.sides.too_generous())
+        Bet::all().find(favours_player).or_else(|| self.sides.too_generous())
     }
 }
 

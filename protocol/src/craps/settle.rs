@@ -111,10 +111,14 @@ pub(super) fn decide(terms: &Terms<'_>, bet: Bet, wager: Wager, roll: Roll) -> A
     let decided = |result, credited| After::Decided { result, credited, stays: None };
     match terms.fate(&wager, roll) {
         Fate::Wins(worth) => {
+            if !terms.stays {
+                return decided(Outcome::Win, worth);
+            }
             let vig = terms.vig_up_front(wager.stake);
-            let stays = u128::from(wager.stake.0) + vig;
-            let credited = worth.checked_sub(stays).filter(|_| terms.stays);
-            let Some(credited) = credited else { return decided(Outcome::Win, worth) };
+            // A winner whose profit cannot pay its next vig comes down.
+            let Some(credited) = worth.checked_sub(u128::from(wager.stake.0) + vig) else {
+                return decided(Outcome::Win, worth);
+            };
             let wager = Wager { vig: fits(vig), ..wager };
             After::Decided { result: Outcome::Win, credited, stays: Some(wager) }
         }
@@ -162,7 +166,10 @@ pub(super) fn settle(
     let (mut resolved, mut moved) = (Vec::new(), Vec::new());
     let (mut taken, mut paid) = (0, 0);
     layout.update(|player, bet, wager| {
-        if !roll.is_seven() && bet.waits_for(point).is_some_and(|it| it.total() != dice.total()) {
+        // A shortcut: this roll cannot affect the bet, so its terms need not be built.
+        if !roll.is_seven()
+            && bet.waits_for(point).is_some_and(|number| number.total() != dice.total())
+        {
             return Some((bet, wager));
         }
         let (terms, stake) = (Terms::of(bet, rules, point), wager.stake);

@@ -246,14 +246,14 @@ impl Terms<'_> {
         match self.vig {
             Some((vig, of)) if vig.when == VigWhen::Upfront => match of {
                 VigOn::Stake => vig.on(u128::from(stake.0)),
-                VigOn::Win => vig.on(self.most(stake)),
+                VigOn::Win => vig.on(self.max_profit(stake)),
             },
             Some(_) | None => 0,
         }
     }
 
     /// The maximum win of a stake, before vig.
-    pub(super) fn most(&self, stake: Chips) -> u128 {
+    pub(super) fn max_profit(&self, stake: Chips) -> u128 {
         match &self.decided {
             Decided::ByRoll { pays, .. } => {
                 let worths = pays.parts().map(|part| pays.worth(part, stake));
@@ -299,7 +299,7 @@ impl Terms<'_> {
     /// them. Other rolls cost nothing.
     pub(super) fn for_each_cost(&self, wager: &Wager, mut each: impl FnMut(Rolls, u128)) {
         let Decided::ByRoll { pays, .. } = &self.decided else {
-            return each(Rolls::NONE.others(), self.cost(wager, self.most(wager.stake)));
+            return each(Rolls::NONE.others(), self.cost(wager, self.max_profit(wager.stake)));
         };
         let mut earlier = Rolls::NONE;
         for part in pays.parts() {
@@ -326,7 +326,7 @@ impl Terms<'_> {
         let (over, under) = (u64::from(over), u64::from(under));
         let base = match of {
             VigOn::Stake => unit,
-            VigOn::Win => u64::try_from(self.most(Chips(unit))).unwrap_or(u64::MAX),
+            VigOn::Win => u64::try_from(self.max_profit(Chips(unit))).unwrap_or(u64::MAX),
         };
         let missing = under / greatest_common_divisor(under, base.saturating_mul(over));
         unit.saturating_mul(missing)

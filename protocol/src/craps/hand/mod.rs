@@ -437,6 +437,7 @@ impl Hand {
         let needed = self.table.price(player, bet, amount).map_err(RefusalReason::Table)?;
         let left = self.bankroll_of(player).checked_sub(u128::from(needed.0));
         let left = left.ok_or(RefusalReason::Broke(Broke::NotEnoughChips { needed }))?;
+        // Checked first, so that a refused call does not leave the bet on the table.
         if working.is_some() {
             self.table.expect_callable(bet).map_err(RefusalReason::Table)?;
         }

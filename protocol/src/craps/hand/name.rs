@@ -39,7 +39,9 @@ impl Name {
         let length = bytes.iter().position(|byte| *byte == 0)?;
         let (text, rest) = bytes.split_at(length);
         let is_text = length > 0 && text.iter().copied().all(is_name_byte);
-        (is_text && rest.iter().all(|byte| *byte == 0)).then_some(())?;
+        if !is_text || rest.iter().any(|byte| *byte != 0) {
+            return None;
+        }
         core::str::from_utf8(text).ok()
     }
 }

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::super::ratio::greatest_common_divisor;
 use super::super::{Chips, PerNumber, Ratio};
-use super::{MOST_BYTES, ParseError};
+use super::{MAX_TEXT_BYTES, ParseError};
 
 const CURRENCIES: [char; 5] = ['$', '€', '£', '¥', '¢'];
 const UNITS: [&str; 6] = ["chips", "chip", "dollars", "dollar", "bucks", "credits"];
@@ -28,7 +28,7 @@ pub fn chips(text: &str) -> Result<Chips, ParseError> {
         return Ok(Chips(number));
     }
     let wrong = || ParseError::new("not a number of chips: write it like 1000".into());
-    if text.len() > MOST_BYTES {
+    if text.len() > MAX_TEXT_BYTES {
         return Err(wrong());
     }
     let lower = text.trim().to_lowercase();
@@ -39,7 +39,7 @@ pub fn chips(text: &str) -> Result<Chips, ParseError> {
         None => (number, 1),
     };
     let digits = whole(number).ok_or_else(wrong)?;
-    if let Some((one, other)) = digits.other {
+    if let Some((one, other)) = digits.ambiguity {
         return Err(ParseError::new(format!(
             "this could be {one} or {other}: write it without the dot"
         )));
@@ -51,13 +51,13 @@ pub fn chips(text: &str) -> Result<Chips, ParseError> {
 struct Whole {
     text: String,
     /// Both possible values, if its `.` could be a decimal point or a thousands separator.
-    other: Option<(String, String)>,
+    ambiguity: Option<(String, String)>,
 }
 
 /// Parses a whole number with optional thousands separators and zero decimals.
 fn whole(text: &str) -> Option<Whole> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let sure = |text: String| Some(Whole { text, other: None });
+    let sure = |text: String| Some(Whole { text, ambiguity: None });
     if is_digits(text) {
         return sure(text.into());
     }
@@ -78,7 +78,7 @@ fn whole(text: &str) -> Option<Whole> {
     if separator == '.' && groups.len() == 2 {
         let decimal = format!("{first}.{}", rest[0]);
         let decimal = if rest[0] == "000" { (*first).into() } else { decimal };
-        return Some(Whole { other: Some((decimal, text.clone())), text });
+        return Some(Whole { ambiguity: Some((decimal, text.clone())), text });
     }
     sure(text)
 }
@@ -88,7 +88,7 @@ pub fn ratio(text: &str) -> Option<Ratio> {
     if let Ok(ratio) = text.parse() {
         return Some(ratio);
     }
-    if text.len() > MOST_BYTES {
+    if text.len() > MAX_TEXT_BYTES {
         return None;
     }
     let lower = text.trim().to_lowercase();
@@ -115,7 +115,7 @@ fn reduced(over: u32, under: u32) -> Option<Ratio> {
 /// Parses maximum odds multiples in casino notation: `3-4-5x` (on 4 and 10, 5 and 9, 6 and 8),
 /// `10x` or `double`.
 pub fn odds_multiples(text: &str) -> Option<PerNumber<Ratio>> {
-    if text.len() > MOST_BYTES {
+    if text.len() > MAX_TEXT_BYTES {
         return None;
     }
     let lower = text.trim().to_lowercase();

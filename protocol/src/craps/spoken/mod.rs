@@ -55,15 +55,15 @@ impl ParseError {
     }
 }
 
-const MOST_BYTES: usize = 100;
+const MAX_TEXT_BYTES: usize = 100;
 
 /// Parses a bet, such as `pass`, `Place 6`, `6`, `hard8` or `odds`.
 pub fn bet(text: &str) -> Result<Typed, ParseError> {
     if let Ok(bet) = text.parse() {
         return Ok(Typed::Bet(bet));
     }
-    if text.len() > MOST_BYTES {
-        return Err(ParseError::new(format!("not a bet: longer than {MOST_BYTES} bytes")));
+    if text.len() > MAX_TEXT_BYTES {
+        return Err(ParseError::new(format!("not a bet: longer than {MAX_TEXT_BYTES} bytes")));
     }
     if split::has_amount(text) {
         return Err(split::ambiguous());

@@ -91,6 +91,7 @@ const EITHER: [(&str, [&str; 2]); 7] = [
 pub(super) fn read(text: &str) -> Result<Bet, ParseError> {
     let lower = text.trim().to_lowercase();
     match lower.as_str() {
+        // As words these name the one-roll bets. `key` would turn them into ambiguous digits.
         "eleven" => return Ok(Bet::Yo),
         "twelve" => return Ok(Bet::Boxcars),
         lower => {
@@ -124,9 +125,10 @@ fn find(typed: &str) -> Option<Bet> {
 /// The bets whose key may begin like `typed`. Formatting every name would take most of a look-up.
 fn candidates(typed: &str) -> impl Iterator<Item = Bet> {
     // A name that begins with a number word has a digit there.
-    let start = typed.get(..2).filter(|start| start.bytes().all(|it| it.is_ascii_lowercase()));
+    let start = typed.get(..2).filter(|start| start.bytes().all(|byte| byte.is_ascii_lowercase()));
     Bet::all().filter(move |bet| {
         let letters = bet.stem().bytes().filter(u8::is_ascii_alphabetic).take(2);
+        // `c_and_e` loses its filler word in its key, so its first two letters do not match.
         let has_initial = bet.stem().as_bytes().get(1) == Some(&b'_');
         has_initial || start.is_none_or(|start| letters.eq(start.bytes()))
     })

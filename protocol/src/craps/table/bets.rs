@@ -129,13 +129,15 @@ impl Table {
         if amount == Chips::ZERO || stake < minimum {
             return Err(TableError::UnderMinimum { minimum });
         }
-        if let Some(cap) = cap.filter(|cap| u128::from(stake.0) > *cap) {
+        if let Some(cap) = cap
+            && u128::from(stake.0) > cap
+        {
             return Err(TableError::OverOddsCap { cap: saturated(cap - cap % u128::from(unit.0)) });
         }
         if stake > terms.limit.max {
             return Err(TableError::OverMaximum { maximum: terms.maximum() });
         }
-        let win = terms.most(stake);
+        let win = terms.max_profit(stake);
         if win > u128::from(terms.limit.max_win.0) {
             return Err(TableError::OverMaximumPayout { maximum: terms.limit.max_win });
         }
@@ -169,7 +171,7 @@ impl Table {
         win: u128,
     ) -> Result<(), TableError> {
         let others = self.layout.wagers_on(bet).filter(|(other, _)| *other != player);
-        let of_others: u128 = others.map(|(_, wager)| terms.most(wager.stake)).sum();
+        let of_others: u128 = others.map(|(_, wager)| terms.max_profit(wager.stake)).sum();
         let maximum = terms.limit.max_win_of_all;
         if of_others + win > u128::from(maximum.0) {
             return Err(TableError::OverMaximumPayoutOfAll { maximum });
@@ -243,7 +245,7 @@ impl Table {
         }
         let others = self.layout.bets_of(player).filter(|(other, _)| *other != bet);
         let off = others.chain([(bet, wager)]).filter(|(_, wager)| wager.called == Some(false));
-        let total: u128 = off.map(|(bet, wager)| self.terms(bet).most(wager.stake)).sum();
+        let total: u128 = off.map(|(bet, wager)| self.terms(bet).max_profit(wager.stake)).sum();
         let limit = Chips(self.bank.0 / OFF_LIMIT_DIVISOR);
         if total > u128::from(limit.0) { Err(TableError::TooMuchOff { limit }) } else { Ok(()) }
     }

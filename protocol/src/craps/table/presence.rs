@@ -57,7 +57,9 @@ impl Table {
 
     /// Records that `player` has acted at the table. Call it after every accepted action.
     pub(crate) fn attend(&mut self, player: Player, at: Moment) -> Option<TableEvent> {
-        self.hosting()?;
+        if !self.is_hosted() {
+            return None;
+        }
         let (was_away, is_seated) = (self.is_away(player), self.seat(player).is_ok());
         let presence = Presence::new(at, self.has_bets_called_off(player));
         let players = &mut self.hosting_mut().players;
@@ -76,23 +78,30 @@ impl Table {
         let mut players = core::mem::take(&mut self.hosting_mut().players);
         for (player, presence) in &mut players {
             presence.idle = presence.idle.after_roll();
+            // A shooter who let the time run out is away at once.
             if self.house_throws && self.shooter == Some(*player) {
                 presence.idle.rolls = presence.idle.rolls.max(AWAY_ROLLS);
             }
             let has_no_bets = u32::from(!self.layout.has_bets_of(*player));
             presence.rolls_without_bets = presence.rolls_without_bets.saturating_add(has_no_bets);
-            let off = presence.off.filter(|_| self.has_bets_called_off(*player));
-            presence.off = off.map(Span::after_roll);
+            presence.off = match presence.off {
+                Some(off) if self.has_bets_called_off(*player) => Some(off.after_roll()),
+                Some(_) | None => None,
+            };
         }
         self.hosting_mut().players = players;
     }
 
     /// Passes the dice from a shooter who is away to the next player who is not, if there is one.
     pub(super) fn relieve_absent_shooter(&mut self, at: Moment) {
-        let absent = self.shooter.filter(|shooter| self.is_away(*shooter));
-        let next = absent.and_then(|shooter| self.player_after(shooter));
-        if matches!(self.phase, Phase::Betting { .. }) && next.is_some_and(|it| !self.is_away(it)) {
-            (self.shooter, self.turn) = (next, at.time);
+        if matches!(self.phase, Phase::Betting { .. })
+            && let Some(shooter) = self.shooter
+            && self.is_away(shooter)
+            && let Some(next) = self.player_after(shooter)
+            && !self.is_away(next)
+        {
+            self.shooter = Some(next);
+            self.turn = at.time;
         }
     }
 

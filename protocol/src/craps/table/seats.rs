@@ -115,6 +115,7 @@ impl Table {
         if self.layout.is_empty() || self.is_paused() {
             return None;
         }
+        // Nobody is seated, so the house plays the remaining bets out at once.
         if self.shooter.is_none() {
             return Some(opened.time);
         }
@@ -138,9 +139,10 @@ impl Table {
     pub fn waiting_for(&self) -> impl Iterator<Item = Player> {
         let unready = self.seats.iter().filter(|seat| !seat.ready && !seat.leaving);
         unready.map(|seat| seat.player).filter(|player| {
-            let counts = match self.is_hosted() {
-                true => !self.is_away(*player),
-                false => self.layout.has_bets_of(*player),
+            let counts = if self.is_hosted() {
+                !self.is_away(*player)
+            } else {
+                self.layout.has_bets_of(*player)
             };
             counts && self.shooter != Some(*player)
         })
@@ -149,7 +151,10 @@ impl Table {
     /// The height that the betting window must reach, if a shooter's throw is pending.
     pub(crate) fn window_height(&self) -> Option<Height> {
         let Phase::Betting { opened } = self.phase else { return None };
-        self.shooter.and(self.deadline()).map(|_| self.window_end(opened).height)
+        if self.shooter.is_none() || self.deadline().is_none() {
+            return None;
+        }
+        Some(self.window_end(opened).height)
     }
 
     pub(crate) fn bettors(&self) -> impl Iterator<Item = Player> {
@@ -188,6 +193,7 @@ impl Table {
             Some(player) => self.expect_throw(player)?,
             None => self.expect_house_throw(at)?,
         }
+        // The betting window protects nobody if no player is seated, or all others are ready.
         if self.shooter.is_none() || by.is_some() && self.waiting_for().next().is_none() {
             return Ok(());
         }

@@ -156,9 +156,16 @@ impl Table {
 
     /// The first step that is due. Each step removes its own cause, so that few follow each other.
     fn next_step(&self, at: Moment, timeouts: Timeouts) -> Option<Step> {
-        let hosting = self.hosting().filter(|_| matches!(self.phase, Phase::Betting { .. }))?;
+        let hosting = self.hosting()?;
+        if matches!(self.phase, Phase::Rolling { .. }) {
+            return None;
+        }
         let first = |is_due: &dyn Fn(Player, &Presence) -> bool| {
-            hosting.players.iter().find(|(who, it)| is_due(**who, it)).map(|(who, _)| *who)
+            hosting
+                .players
+                .iter()
+                .find(|(who, presence)| is_due(**who, presence))
+                .map(|(who, _)| *who)
         };
         if hosting.ending == Ending::Closing {
             return first(&|_, _| true).map(|player| Step::Unseat(player, Unseated::Closing));
@@ -167,22 +174,28 @@ impl Table {
         if has_passed(abandoned_ms, hosting.played, at) {
             return Some(Step::Abandon);
         }
-        let is_deserted =
-            || !hosting.paused && first(&|_, it| !it.away).is_none() && self.deadline().is_none();
+        let is_deserted = || {
+            !hosting.paused
+                && first(&|_, presence| !presence.away).is_none()
+                && self.deadline().is_none()
+        };
         if self.is_last_hand() && (self.hand.stage == HandStage::New || is_deserted()) {
             return Some(Step::LastHandOver);
         }
         if let Some(player) = first(&|player, _| self.is_removed(player)) {
             return Some(Step::Unseat(player, Unseated::Removed));
         }
+        // The players' timers do not count during a pause. They restart when it ends.
         if hosting.paused {
             return self.is_pause_used_up(at, timeouts).then_some(Step::Resume);
         }
-        let absent = || first(&|_, it| it.loses_seat(&self.rules, at));
-        first(&|_, it| it.goes_away(&self.rules, at))
-            .map(Step::MarkAway)
-            .or_else(|| absent().map(|player| Step::Unseat(player, Unseated::Absent)))
-            .or_else(|| first(&|_, it| it.lapses(&self.rules, at)).map(Step::Lapse))
+        if let Some(player) = first(&|_, presence| presence.goes_away(&self.rules, at)) {
+            return Some(Step::MarkAway(player));
+        }
+        if let Some(player) = first(&|_, presence| presence.loses_seat(&self.rules, at)) {
+            return Some(Step::Unseat(player, Unseated::Absent));
+        }
+        first(&|_, presence| presence.lapses(&self.rules, at)).map(Step::Lapse)
     }
 
     fn take_step(&mut self, step: Step, at: Moment, events: &mut Vec<TableEvent>) {
@@ -206,13 +219,16 @@ impl Table {
                 self.vacate(player, at);
             }
             Step::MarkAway(player) => {
-                self.hosting_mut().players.entry(player).and_modify(|it| it.away = true);
+                self.hosting_mut()
+                    .players
+                    .entry(player)
+                    .and_modify(|presence| presence.away = true);
                 self.relieve_absent_shooter(at);
                 events.push(TableEvent::Away { player });
             }
             Step::Lapse(player) => {
                 self.release(player, |wager| wager.called == Some(false), events);
-                self.hosting_mut().players.entry(player).and_modify(|it| it.off = None);
+                self.hosting_mut().players.entry(player).and_modify(|presence| presence.off = None);
             }
         }
     }
@@ -256,8 +272,12 @@ impl Table {
     }
 
     fn close_if_finished(&mut self) -> Option<TableEvent> {
+        if !self.is_closing() {
+            return None;
+        }
         let owner = self.owner;
-        let bank = self.is_closing().then(|| self.close(owner))?.ok()?;
+        // It is refused while a roll is in progress or bets still play out.
+        let bank = self.close(owner).ok()?;
         Some(TableEvent::Closed { owner, bank })
     }
 }
