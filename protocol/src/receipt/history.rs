@@ -21,11 +21,19 @@ pub struct History {
     /// The active dice key after the previous block; the next block's rolls use it.
     in_force: Hash,
     /// Rolls without a coin, oldest first; at most [`PENDING_ROLLS`], evicting the oldest.
-    pending: Vec<(CoinId, TableId, Round)>,
+    pending: Vec<UnsettledRoll>,
     /// The newest roll of each table: one entry for each table that was ever rolled.
     newest: BTreeMap<TableId, Round>,
     /// The views of those that are not settled, even if their dice key is unknown.
     rolling: BTreeMap<TableId, View>,
+}
+
+/// A roll that waits for its coin.
+#[derive(Clone, Copy, Debug)]
+struct UnsettledRoll {
+    coin: CoinId,
+    table: TableId,
+    round: Round,
 }
 
 impl History {
@@ -50,11 +58,11 @@ impl History {
         let mut settled = Vec::new();
         for proof in body.coins.iter() {
             let (due, later): (Vec<_>, Vec<_>) =
-                self.pending.iter().copied().partition(|(id, ..)| id.view == proof.view);
-            let coin = due.first().and_then(|(id, ..)| proof.combine(id));
+                self.pending.iter().copied().partition(|roll| roll.coin.view == proof.view);
+            let coin = due.first().and_then(|roll| proof.combine(&roll.coin));
             self.pending = later;
             self.rolling.retain(|_, view| *view != proof.view);
-            for (_, table, round) in due {
+            for UnsettledRoll { table, round, .. } in due {
                 let dice = |bytes| (table, round, Dice::from_bytes(bytes));
                 settled.extend(coin.map(|coin| dice(coin.dice_bytes(table.0, round.0))));
             }
@@ -62,18 +70,24 @@ impl History {
         for (table, round, _) in body.items().filter_map(|item| throw(&item)) {
             let is_redraw = self.rolling.insert(table, header.view).is_some();
             if is_redraw {
-                self.pending.retain(|(_, other, _)| *other != table);
+                self.pending.retain(|roll| roll.table != table);
             }
             // A table's first roll is round 1; a house throw does not state its round.
-            let next = self.newest.get(&table).map(|it| if is_redraw { *it } else { it.next() });
-            let Some(round) = round.or(next).or(self.whole.then_some(Round(1))) else { continue };
+            let round = match (round, self.newest.get(&table)) {
+                (Some(stated), _) => stated,
+                (None, Some(newest)) if is_redraw => *newest,
+                (None, Some(newest)) => newest.next(),
+                (None, None) if self.whole => Round(1),
+                (None, None) => continue,
+            };
             self.newest.insert(table, round);
             let Some(key_version) = self.keys.get(&self.in_force).copied() else { continue };
             let Header { network, epoch, view, .. } = *header;
             if self.pending.len() == PENDING_ROLLS {
                 self.pending.remove(0);
             }
-            self.pending.push((CoinId { network, epoch, key_version, view }, table, round));
+            let coin = CoinId { network, epoch, key_version, view };
+            self.pending.push(UnsettledRoll { coin, table, round });
         }
         self.in_force = header.commitments.dice_key;
         settled

@@ -27,7 +27,7 @@ pub const ROLLS: usize = 1024;
 /// Maximum total size of their proofs in bytes, without certificates and shares; likewise.
 pub const BYTES: usize = 16 << 20;
 
-/// The same for the rolls that a driver has added.
+/// Maximum total size of the proofs of the rolls that a driver has added, in bytes.
 const RECALLED_BYTES: usize = BYTES / 4;
 
 /// Maximum number of coins cached for receipts; the oldest is evicted.
@@ -146,9 +146,11 @@ impl Rolls {
         let peers = List::new(peers).expect("within the validator limit");
         if let Some(end) = self.ends.last().cloned() {
             let header = &end.block.header;
-            let stands = |last: &Header| header.parent.hash == last.hash();
+            let is_parent = |last: &Header| header.parent.hash == last.hash();
             let newest = self.order.back().map(|roll| &self.kept[roll]);
-            if newest.is_some_and(|kept| stands(kept.header_chain.last().unwrap_or(&kept.header))) {
+            if newest
+                .is_some_and(|kept| is_parent(kept.header_chain.last().unwrap_or(&kept.header)))
+            {
                 self.follow(header, end.finalization.as_ref());
             }
         }
@@ -190,7 +192,7 @@ impl Rolls {
         }
         let body = Body::decode_executed(body).expect("a final block was executed here");
         let (leaves, mut dice_keys) = (body.to_leaves(), BTreeMap::new());
-        let finalization = finalization.map(|it| self.hooks.copy(it));
+        let finalization = finalization.map(|finalization| self.hooks.copy(finalization));
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
                 let proof = leaves.prove_index(index).expect("the index is in range");
@@ -227,7 +229,11 @@ impl Rolls {
             |roll| kept[roll].finalization.is_none()
         });
         let open: Vec<(TableId, Round)> = open.copied().collect();
-        let finalization = finalization.filter(|_| !open.is_empty()).map(|it| self.hooks.copy(it));
+        // Usually every roll has a finalization, and this one need not be copied.
+        if open.is_empty() {
+            return;
+        }
+        let finalization = finalization.map(|finalization| self.hooks.copy(finalization));
         for roll in open {
             let Some(kept) = self.kept.get_mut(&roll) else { continue };
             // Validators of a later epoch cannot vouch for the roll.
@@ -341,7 +347,7 @@ impl Rolls {
             ends: self
                 .ends
                 .iter()
-                .take_while(|it| it.block.header.epoch < kept.header.epoch)
+                .take_while(|end| end.block.header.epoch < kept.header.epoch)
                 .cloned()
                 .collect(),
             header_chain: kept.header_chain.clone(),
@@ -453,11 +459,14 @@ impl Material {
         self,
         coin: impl FnOnce(&CoinProof, &DiceKey) -> Result<Coin, BuildReceiptError>,
     ) -> Result<Receipt, BuildReceiptError> {
-        let Evidence { table, dice_key, throw } =
-            decode_prefix(&self.evidence).expect("encoded here");
-        let coin = coin(&self.coin, &dice_key.0)?;
+        let Evidence {
+            table: (table, table_proof),
+            dice_key: (dice_key, dice_key_proof),
+            throw: (throw, throw_proof),
+        } = decode_prefix(&self.evidence).expect("encoded here");
+        let coin = coin(&self.coin, &dice_key)?;
         let dice = Dice::from_bytes(coin.dice_bytes(self.table.0, self.round.0));
-        let payouts = List::new(payouts(&settle(&table.0, dice)));
+        let payouts = List::new(payouts(&settle(&table, dice)));
         Ok(Receipt {
             ends: self.ends,
             claim: Claim {
@@ -472,12 +481,12 @@ impl Material {
             validators: self.validators,
             trail: List::new(self.header_chain).expect("header chains are bounded"),
             finalization: Arc::unwrap_or_clone(self.finalization),
-            table: table.0,
-            table_proof: table.1,
-            dice_key: dice_key.0,
-            dice_key_proof: dice_key.1,
-            throw: throw.0,
-            throw_proof: throw.1,
+            table,
+            table_proof,
+            dice_key,
+            dice_key_proof,
+            throw,
+            throw_proof,
             shares: self.coin.shares.clone(),
         })
     }

@@ -206,7 +206,8 @@ impl Receipt {
 
     /// Whether the dice key is known to have come from the network's creator.
     fn is_dealt(&self, trust: Trust<'_>) -> bool {
-        self.header.epoch == Epoch(0) && matches!(trust, Trust::Genesis(it) if it.is_insecure())
+        self.header.epoch == Epoch(0)
+            && matches!(trust, Trust::Genesis(genesis) if genesis.is_insecure())
     }
 }
 
@@ -298,6 +299,7 @@ impl Check<'_> {
         let Header { network, epoch, commitments, .. } = self.receipt.header;
         let listed = self.receipt.validators.to_vec();
         let (trusted_epoch, trusted) = self.trusted_validators(epoch);
+        // Every end must be verified, so a receipt with a surplus one is refused.
         let has_more = matches!(self.trust, Trust::Genesis(_))
             && self.receipt.ends.len() as u64 > trusted_epoch.0;
         if epoch != trusted_epoch || has_more {
@@ -343,7 +345,8 @@ impl Check<'_> {
         };
         let mut trusted = known;
         while epoch < wanted
-            && let Some(members) = peers.take().filter(|it: &Vec<PeerId>| hash(it) == trusted)
+            && let Some(members) = peers.take()
+            && hash(&members) == trusted
             && let Some(end) = end_of(epoch)
             && let Some(next) = named(end)
         {
@@ -364,10 +367,10 @@ impl Check<'_> {
         let Receipt { header, trail: headers, finalization, .. } = self.receipt;
         let mut last = header;
         for (index, next) in headers.iter().enumerate() {
-            let stands = next.parent.hash == last.hash() && next.parent.view == last.view;
+            let is_child = next.parent.hash == last.hash() && next.parent.view == last.view;
             let is_next = (next.network, next.epoch) == (last.network, last.epoch)
                 && next.height == last.height.next();
-            if !stands || !is_next {
+            if !is_child || !is_next {
                 return Err(FailureReason::BrokenTrail(index));
             }
             last = next;
@@ -453,7 +456,8 @@ impl Check<'_> {
         }
         let Throw::Shooter(signed) = throw else {
             let dealers = self.receipt.table.table.faulty_dealers();
-            let dealers: Vec<String> = dealers.iter().map(|it| PeerId(it.0).short()).collect();
+            let dealers: Vec<String> =
+                dealers.iter().map(|dealer| PeerId(dealer.0).short()).collect();
             if dealers.is_empty() {
                 return Ok((None, "by the house".into()));
             }
