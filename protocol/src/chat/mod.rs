@@ -33,9 +33,9 @@ pub type Words = Text<TEXT_BYTES>;
 /// The rate limit per author: a burst of 8 messages, then one every two seconds.
 const PER_AUTHOR: Rate = Rate { burst: 16, per_second: 1 };
 /// Tokens consumed per message.
-const LINE_COSTS: u64 = 2;
+const TOKENS_PER_LINE: u64 = 2;
 /// The time a rate-limited author must wait before the next message.
-pub const PAUSE: Duration = Duration::from_secs(LINE_COSTS / PER_AUTHOR.per_second);
+pub const PAUSE: Duration = Duration::from_secs(TOKENS_PER_LINE / PER_AUTHOR.per_second);
 
 /// The silence after which an author's sequence number may jump. A jump puts earlier messages
 /// outside the receivers' replay windows, so they must have arrived.
@@ -184,11 +184,11 @@ impl Chat {
 
     /// Checks that the rate limit allows the local player another message.
     pub(crate) fn affords(&mut self, now: Time) -> Result<(), RateLimitError> {
-        if self.own.affords(now, LINE_COSTS) { Ok(()) } else { Err(RateLimitError) }
+        if self.own.affords(now, TOKENS_PER_LINE) { Ok(()) } else { Err(RateLimitError) }
     }
 
     fn pay(&mut self, now: Time) -> Result<(), RateLimitError> {
-        if self.own.take(now, LINE_COSTS) { Ok(()) } else { Err(RateLimitError) }
+        if self.own.take(now, TOKENS_PER_LINE) { Ok(()) } else { Err(RateLimitError) }
     }
 
     /// Validates a received message whose author may chat at its table, cheapest check first.
@@ -202,13 +202,13 @@ impl Chat {
     ) -> Verdict {
         let Statement { table, from: Address { peer, .. }, number, ref words } = line.statement;
         let awaited = self.authors.awaits(peer, number);
-        if !awaited || !self.authors.affords(now, peer, LINE_COSTS) {
+        if !awaited || !self.authors.affords(now, peer, TOKENS_PER_LINE) {
             return Verdict::Idle;
         }
         if line.check(context).is_err() {
             return Verdict::Forged;
         }
-        self.authors.came(now, peer, link, number, LINE_COSTS);
+        self.authors.came(now, peer, link, number, TOKENS_PER_LINE);
         Verdict::News(self.note(Room::Table(table), peer, at, words.clone()))
     }
 
@@ -220,7 +220,7 @@ impl Chat {
         from: PeerId,
         words: Words,
     ) -> Result<Line, RateLimitError> {
-        if !self.writers.spend(now, from, LINE_COSTS) {
+        if !self.writers.spend(now, from, TOKENS_PER_LINE) {
             return Err(RateLimitError);
         }
         Ok(self.note(Room::Peer(from), from, at, words))

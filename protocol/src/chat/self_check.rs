@@ -1,11 +1,11 @@
 //! Checks the history and the rate limits against `drivers/docs/play/table.md`.
 
-use super::{Chat, LINE_COSTS};
+use super::{Chat, TOKENS_PER_LINE};
 use crate::mesh::Rate;
 use crate::self_check::Checked;
 
 /// Eight messages at once, and then one every two seconds.
-const AUTHOR_RATE: Rate = Rate { burst: 8 * LINE_COSTS, per_second: LINE_COSTS / 2 };
+const AUTHOR_RATE: Rate = Rate { burst: 8 * TOKENS_PER_LINE, per_second: TOKENS_PER_LINE / 2 };
 
 impl Chat {
     pub(crate) fn self_check(&self) -> Checked {
