@@ -33,10 +33,11 @@ impl Absences {
     /// Records the next final block.
     pub(super) fn on_block(&mut self, header: &Header, validators: &ValidatorSet) {
         let leader = |view| validators.peer(validators.leader(View(view)));
-        for absence in self.entries.values_mut().filter(|it| it.missed.is_none()) {
+        for absence in self.entries.values_mut().filter(|absence| absence.missed.is_none()) {
             absence.missed = Some(header.time);
             self.is_changed = true;
         }
+        // The views of a jump were never led, so they show no absence.
         if !is_jump(header.parent.view, header.view) {
             let skipped = (header.parent.view.0 + 1..header.view.0).take(validators.len());
             for peer in skipped.filter_map(leader) {
@@ -75,8 +76,10 @@ impl Consensus {
             return None;
         }
         let entries = self.absences.entries.iter();
-        let mut starts: BTreeMap<_, _> =
-            entries.filter_map(|(peer, it)| Some((*peer, it.missed?.max(it.heard)))).collect();
+        let mut starts: BTreeMap<_, _> = entries
+            .filter_map(|(peer, absence)| Some((*peer, absence.missed?.max(absence.heard))))
+            .collect();
+        // This node and its current neighbours are present, even if they do not vote.
         for peer in self.sync.peers().chain(self.key.as_ref().map(|key| key.peer())) {
             starts.remove(&peer);
         }

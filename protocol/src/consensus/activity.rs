@@ -12,7 +12,7 @@ pub(super) const INACTIVE_AFTER: u64 = 10;
 pub(super) struct Activity {
     /// The newest view in which it has voted.
     voted: View,
-    /// The same, including votes that arrived after their view was final.
+    /// Like `voted`, but includes votes that arrived after their view was final.
     heard: View,
     /// The newest view that it led and that was nullified.
     failed: View,
@@ -58,7 +58,9 @@ impl Consensus {
         let activity = &mut self.activity[usize::from(vote.voter.0)];
         if vote.view() > activity.heard {
             activity.heard = vote.view();
-            self.validators.peer(vote.voter).into_iter().for_each(|peer| self.note_contact(peer));
+            if let Some(peer) = self.validators.peer(vote.voter) {
+                self.note_contact(peer);
+            }
         }
     }
 
@@ -70,7 +72,7 @@ impl Consensus {
     /// Returns the validators from which no vote for a recent view has arrived.
     pub(crate) fn inactive(&self) -> impl Iterator<Item = ValidatorIndex> {
         let all = self.validators.indexes().zip(&self.activity);
-        all.filter(|(_, it)| !it.is_active(self.view)).map(|(index, _)| index)
+        all.filter(|(_, activity)| !activity.is_active(self.view)).map(|(index, _)| index)
     }
 
     /// Whether this view's leader is absent, while a quorum is present.
@@ -86,7 +88,8 @@ impl Consensus {
 
     /// L1: whether another validator is absent, while a quorum is present.
     pub(super) fn is_absent(&self, leader: ValidatorIndex) -> bool {
-        let present = || self.activity.iter().filter(|it| it.is_present(self.view)).count();
+        let present =
+            || self.activity.iter().filter(|activity| activity.is_present(self.view)).count();
         self.index() != Some(leader)
             && !self.activity[usize::from(leader.0)].is_present(self.view)
             && present() >= self.validators.quorum()
@@ -100,7 +103,8 @@ impl Consensus {
             return None;
         }
         let voted = self.activity[usize::from(self.validators.leader(failed.view).0)].voted;
-        let proposal = self.rounds.get(&failed.view).and_then(|it| self.header(&it.proposal?));
+        let proposal =
+            self.rounds.get(&failed.view).and_then(|round| self.header(&round.proposal?));
         (voted > self.base.view && voted.next() >= failed.view).then_some((failed.view, proposal))
     }
 }

@@ -260,6 +260,7 @@ impl Consensus {
 
     pub(super) fn next_view_request_at(&self) -> Option<Time> {
         match self.memory {
+            // With f = 0 no response could be trusted, so no request is sent.
             Memory::Asking { ask_at, .. } if self.validators.faults() > 0 => Some(ask_at),
             Memory::Asking { .. } | Memory::Intact | Memory::Barred { .. } => None,
         }

@@ -78,7 +78,10 @@ pub(crate) fn is_certified(
     let Decided { block, notarization, finalization } = decided;
     let own = (block.header.view, block.hash());
     match finalization {
-        Some(it) => (it.view, it.block) == own && it.verify(validators, context, |_| false).is_ok(),
+        Some(finalization) => {
+            (finalization.view, finalization.block) == own
+                && finalization.verify(validators, context, |_| false).is_ok()
+        }
         None => {
             (notarization.view, notarization.block) == own
                 && notarization.verify(validators, context, |_| false).is_ok()
@@ -114,8 +117,8 @@ impl Consensus {
             Message::Decided(blocks) if self.is_only_validator() => return !self.may_fetch(blocks),
             Message::Decided(_) if self.needs_proof_from(link) => return false,
             Message::Decided(blocks) => {
-                let new = blocks.iter().filter(|it| self.tree.header(&it.block.hash()).is_none());
-                let views = new.map(|it| it.block.header.view);
+                let is_new = |decided: &&Decided| self.tree.header(&decided.block.hash()).is_none();
+                let views = blocks.iter().filter(is_new).map(|decided| decided.block.header.view);
                 views.filter(|view| is_jump(*view, self.view)).max().unwrap_or(self.view)
             }
             Message::Proposal(proposal) => proposal.vote.view(),
@@ -145,7 +148,8 @@ impl Consensus {
     pub(super) fn is_connected(&self, blocks: &[Decided]) -> bool {
         let mut previous = None;
         blocks.iter().all(|Decided { block, .. }| {
-            let parent = block.closing().map_or(block.header.parent, |it| it.last).hash;
+            // A closing block needs only the last ordinary block, not the closing blocks between.
+            let parent = block.closing().map_or(block.header.parent, |closing| closing.last).hash;
             previous.replace(block.hash()) == Some(parent) || self.tree.header(&parent).is_some()
         })
     }
@@ -156,11 +160,14 @@ impl Consensus {
         if is_jump(self.view, view) {
             // After a fast clock, a lost branch may have the higher views.
             let is_certificate = matches!(message, Message::Certificate(_) | Message::Gathered(_));
+            // Until the chain's first jump, the views stay close to the heights.
             let is_first = !is_jump(View(self.tree.root().height.0), self.view);
             let is_from_tip = matches!(
                 message,
-                Message::Certificate(Certificate::Nullification(it, Some(highest)))
-                    if it.highest() == highest.view && highest.block == self.tip().hash && !is_jump(highest.view, self.view)
+                Message::Certificate(Certificate::Nullification(nullification, Some(highest)))
+                    if nullification.highest() == highest.view
+                        && highest.block == self.tip().hash
+                        && !is_jump(highest.view, self.view)
             );
             let is_harmless = (is_first || is_from_tip) && !self.is_in_doubt();
             return is_certificate && !is_harmless && !self.is_confirmed_ahead(view);
@@ -188,12 +195,12 @@ impl Consensus {
 
     /// Whether more than f validators have made the jumps before `view`.
     fn is_confirmed_ahead(&self, view: View) -> bool {
-        self.validators_in(|it| !is_jump(it, view)) > self.validators.faults()
+        self.validators_in(|theirs| !is_jump(theirs, view)) > self.validators.faults()
     }
 
     /// Whether a validator is between the same two jumps as `view`.
     fn is_validator_near(&self, view: View) -> bool {
-        self.validators_in(|it| !is_jump(it, view) && !is_jump(view, it)) > 0
+        self.validators_in(|theirs| !is_jump(theirs, view) && !is_jump(view, theirs)) > 0
     }
 
     /// Whether blocks and snapshots from this link could lead the node onto an abandoned branch.
@@ -211,7 +218,7 @@ impl Consensus {
 
     /// Starts the timeout of [`trusts_only_validators`](Self::trusts_only_validators), or resets it
     /// once this node has caught up with all its neighbours.
-    pub(super) fn time_distrust(&mut self) {
+    pub(super) fn update_distrust_timer(&mut self) {
         if self.signer.is_none() && self.is_below_jump() {
             self.distrusts_until.get_or_insert(self.now + DISTRUST_TIMEOUT);
         } else if self.sync.claimed() <= Some(self.tree.root().height) {
@@ -225,9 +232,10 @@ impl Consensus {
 
     /// Whether a neighbour is one of at most three `validators`, and may have jumped after `view`.
     fn may_have_jumped(&self, validators: &ValidatorSet, view: View) -> bool {
-        let is_beyond = |link| self.sync.announced_view(link).is_none_or(|it| is_jump(view, it));
+        let is_beyond =
+            |link| self.sync.announced_view(link).is_none_or(|theirs| is_jump(view, theirs));
         let peers = validators.indexes().filter_map(|index| validators.peer(index));
-        validators.faults() == 0 && peers.filter_map(|it| self.sync.link_to(it)).any(is_beyond)
+        validators.faults() == 0 && peers.filter_map(|peer| self.sync.link_to(peer)).any(is_beyond)
     }
 
     /// Like [`distrusts`](Self::distrusts), for a snapshot of `view` in a later epoch with these
@@ -239,7 +247,7 @@ impl Consensus {
         view: View,
     ) -> bool {
         let peer = self.sync.authenticated_peer(link);
-        let is_validator = peer.is_some_and(|it| validators.index(&it).is_some());
+        let is_validator = peer.is_some_and(|peer| validators.index(&peer).is_some());
         !is_validator && self.may_have_jumped(validators, view)
     }
 
@@ -283,8 +291,8 @@ impl Consensus {
             let (block, header) = (&decided.block, &decided.block.header);
             let is_old_end = block.is_closing() && is_jump(header.view, root.view);
             let is_other_end = is_jump(root.view, header.view)
-                && block.closing().is_some_and(|it| {
-                    it.height <= root.height && it.last.hash != self.tree.root_hash()
+                && block.closing().is_some_and(|closing| {
+                    closing.height <= root.height && closing.last.hash != self.tree.root_hash()
                 });
             header.epoch == self.epoch()
                 && (is_old_end
@@ -301,7 +309,7 @@ impl Consensus {
         }
         // Validators may return to a branch that a later one had replaced.
         let is_from_authority = self.validators.faults() == 0 && self.is_validator_link(link);
-        let near = self.validators_in(|it| it >= header.view && !is_jump(header.view, it));
+        let near = self.validators_in(|view| view >= header.view && !is_jump(header.view, view));
         let is_current = match (&self.signer, is_older) {
             (None, false) => true,
             (None, true) => is_from_authority || near >= self.validators.quorum(),
@@ -332,7 +340,7 @@ impl Consensus {
         let has_jumped = |link| {
             let end = self.ends.get(&self.sync.announced_epoch(link)?)?;
             let is_beyond = is_jump(end.block.header.view, self.sync.announced_view(link)?);
-            is_beyond.then(|| self.validator_on(link))?
+            if is_beyond { self.validator_on(link) } else { None }
         };
         let jumped: BTreeSet<_> = self.sync.links().filter_map(has_jumped).collect();
         jumped.len() > self.validators.faults()
@@ -348,9 +356,10 @@ impl Consensus {
         // then show that its vote is no replay.
         let sender = self.sync.authenticated_peer(link);
         let is_from_voter = || {
-            let voters = start.as_end().map(|it| it.validators);
+            let voters = start.as_end().map(|closing| closing.validators);
             sender.is_some()
-                && voters.and_then(|it| it.get(usize::from(vote.voter.0)).copied()) == sender
+                && voters.and_then(|voters| voters.get(usize::from(vote.voter.0)).copied())
+                    == sender
         };
         if !is_jump(end.block.header.view, vote.view())
             || !(is_jump(self.tree.root().view, vote.view()) || is_from_voter())

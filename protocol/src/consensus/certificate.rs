@@ -119,7 +119,8 @@ impl Notarization {
         context: &Context,
         known: impl Fn(&Vote) -> bool,
     ) -> Result<(), CertificateError> {
-        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+        let votes = |certificate: &Self| certificate.votes().collect();
+        verify(self, Self::hint, votes, validators, context, known)
     }
 
     pub(crate) fn hint(&self) -> Hint {
@@ -194,7 +195,8 @@ impl Nullification {
         if self.highest() >= self.view {
             return Err(CertificateError);
         }
-        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+        let votes = |certificate: &Self| certificate.votes().collect();
+        verify(self, Self::hint, votes, validators, context, known)
     }
 
     pub(crate) fn hint(&self) -> Hint {
@@ -253,7 +255,8 @@ impl Finalization {
         context: &Context,
         known: impl Fn(&Vote) -> bool,
     ) -> Result<(), CertificateError> {
-        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+        let votes = |certificate: &Self| certificate.votes().collect();
+        verify(self, Self::hint, votes, validators, context, known)
     }
 
     pub(crate) fn hint(&self) -> Hint {
@@ -303,7 +306,9 @@ fn verify<C: Clone + PartialEq + Send + Sync + 'static>(
         && validators.hooks().once(
             &(certificate.clone(), verifier, *context),
             |_| hint(certificate),
-            move |(it, set, context)| verify_votes(votes(it), &set.0, context, |_| false).is_ok(),
+            move |(certificate, set, context)| {
+                verify_votes(votes(certificate), &set.0, context, |_| false).is_ok()
+            },
         )
     {
         return Ok(());

@@ -146,14 +146,15 @@ impl Epochs {
             && parent.height.0.is_multiple_of(self.blocks);
         let next = Epoch(epoch.0 + 1);
         let keys = self.set(next).iter().map(|owner| key(*owner).peer());
-        before.or_else(|| {
-            is_last.then(|| Closing {
-                last: Parent { view: parent.view, hash: parent.hash() },
-                height: parent.height,
-                epoch: next,
-                rules: 1,
-                validators: List::new(keys.collect()).unwrap(),
-            })
+        if before.is_some() || !is_last {
+            return before;
+        }
+        Some(Closing {
+            last: Parent { view: parent.view, hash: parent.hash() },
+            height: parent.height,
+            epoch: next,
+            rules: 1,
+            validators: List::new(keys.collect()).unwrap(),
         })
     }
 }
@@ -547,7 +548,8 @@ impl<'a> ConsensusCluster<'a> {
         let quorum = self.n - (self.n - 1) / 3;
         let mut voters: Vec<usize> = honest.take(others).chain(own).take(quorum).collect();
         voters.sort_unstable();
-        let votes: Vec<Vote> = voters.into_iter().map(|it| self.sign(it, statement)).collect();
+        let votes: Vec<Vote> =
+            voters.into_iter().map(|signer| self.sign(signer, statement)).collect();
         match statement {
             Statement::Notarize { view, block, .. } => {
                 Notarization::assemble(view, block, votes.iter(), quorum)
@@ -648,13 +650,12 @@ impl<'a> ConsensusCluster<'a> {
         match delivery {
             Delivery::Message { from, to, epoch, message } => {
                 let (link, message) = (LinkId(from as u64), *message);
-                self.give(
-                    to,
-                    match epoch == self.epochs[to] {
-                        true => Input::Received { link, message },
-                        false => Input::ReceivedIn { link, epoch, message },
-                    },
-                );
+                let input = if epoch == self.epochs[to] {
+                    Input::Received { link, message }
+                } else {
+                    Input::ReceivedIn { link, epoch, message }
+                };
+                self.give(to, input);
             }
             Delivery::Persisted { node, life, count } => {
                 if self.lives[node] == life && self.nodes[node].is_some() {
@@ -737,7 +738,7 @@ pub(crate) fn messages() -> Vec<(&'static str, Message)> {
     let finalization = Finalization::assemble(view, hash, finalizes.iter(), 3);
     let highest = Some(notarization.clone());
     let voters = [vec![0, 2, 300], vec![], vec![7]];
-    let voters = voters.map(|it| Voters::of(it.into_iter().map(ValidatorIndex)));
+    let voters = voters.map(|indexes| Voters::of(indexes.into_iter().map(ValidatorIndex)));
     let held = VoteSummary { view: View(7), voters };
     let decided =
         Decided { block: block.clone(), notarization: notarization.clone(), finalization };

@@ -47,13 +47,13 @@ impl Consensus {
         // So has a nullify vote, until the view has failed and the notarization that it states is
         // here.
         let is_urgent = Kind::of(vote) == Kind::Nullify
-            && !(round.is_some_and(|it| it.nullification.is_some())
+            && !(round.is_some_and(|round| round.nullification.is_some())
                 && stated_highest(vote) < view
                 && stated_highest(vote) <= self.highest_view());
         !is_urgent
             && !self.announces_own_turn(vote)
             && !self.is_stale(vote)
-            && round.is_none_or(|it| it.has_room_for(vote))
+            && round.is_none_or(|round| round.has_room_for(vote))
             && !self.ignores(link, &Message::Vote(*vote))
             && self.contradicted_by(vote).is_none()
             && self.deferred_contradicted_by(vote).is_none()
@@ -61,7 +61,7 @@ impl Consensus {
 
     /// Verifies the deferred votes of one kind if they fill a batch or may complete a certificate.
     pub(super) fn verify_due(&mut self, view: View, kind: Kind) {
-        let Some(round) = self.rounds.get(&view).filter(|it| !it.is_certified(kind)) else {
+        let Some(round) = self.rounds.get(&view).filter(|round| !round.is_certified(kind)) else {
             return;
         };
         let (verified, deferred) = round.counts(kind);

@@ -87,9 +87,17 @@ pub(super) struct Diagnosis {
     findings: Option<VecDeque<Finding>>,
     /// The state of the view when this validator last cast a nullify vote. A block that arrives
     /// later would hide the reason.
-    nullified: Option<(Epoch, View, ViewFailure)>,
+    nullified: Option<NullifiedView>,
     /// Since when there has been something to order, without a final block.
     pub(super) demand_since: Option<Time>,
+}
+
+/// A view that this validator has voted to nullify.
+#[derive(Clone, Copy, Debug)]
+struct NullifiedView {
+    epoch: Epoch,
+    view: View,
+    reason: ViewFailure,
 }
 
 impl Consensus {
@@ -124,8 +132,11 @@ impl Consensus {
             return;
         }
         let view = self.view;
-        self.diagnosis.nullified = Some((self.epoch(), view, self.view_failure()));
-        if let Some(block) = self.block_of_view().filter(|it| self.is_unjustified(it)) {
+        self.diagnosis.nullified =
+            Some(NullifiedView { epoch: self.epoch(), view, reason: self.view_failure() });
+        if let Some(block) = self.block_of_view()
+            && self.is_unjustified(&block)
+        {
             let leader = self.validators.leader(view);
             self.report(Finding::Unjustified { view, leader, block: block.hash() });
         }
@@ -137,8 +148,10 @@ impl Consensus {
             return;
         }
         let view = self.view;
-        let own = self.diagnosis.nullified.filter(|it| (it.0, it.1) == (self.epoch(), view));
-        let reason = own.map_or_else(|| self.view_failure(), |it| it.2);
+        let reason = match self.diagnosis.nullified {
+            Some(own) if own.epoch == self.epoch() && own.view == view => own.reason,
+            Some(_) | None => self.view_failure(),
+        };
         let missing_votes = match reason {
             // Only gatherers see all votes.
             _ if self.gathers() => Vec::new(),
@@ -202,7 +215,8 @@ impl Consensus {
     /// The validators without a vote of any of these kinds in this view.
     fn lacking(&self, kinds: &[Kind]) -> Vec<ValidatorIndex> {
         let round = self.rounds.get(&self.view);
-        let heard_from = |kind: Kind| round.into_iter().flat_map(move |it| it.heard_from(kind));
+        let heard_from =
+            |kind: Kind| round.into_iter().flat_map(move |round| round.heard_from(kind));
         let heard: BTreeSet<_> = kinds.iter().copied().flat_map(heard_from).collect();
         self.validators.indexes().filter(|index| !heard.contains(index)).collect()
     }
@@ -223,7 +237,8 @@ impl Consensus {
     /// validators lack: no other has nullified since the last block, and no idle block is due.
     pub(crate) fn waits_alone(&self, now: Time) -> bool {
         let round = self.rounds.get(&self.view);
-        round.iter().flat_map(|it| it.heard_from(Kind::Nullify)).all(|it| Some(it) == self.index())
+        let mut nullifiers = round.iter().flat_map(|round| round.heard_from(Kind::Nullify));
+        nullifiers.all(|voter| Some(voter) == self.index())
             && self.tip().view.next() == self.view
             && now < self.pacemaker.idle_until(false) + self.pacemaker.timeout()
     }

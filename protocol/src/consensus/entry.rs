@@ -59,13 +59,13 @@ impl Entry {
     pub(crate) fn hint(&self) -> Hint {
         match self {
             Self::Block(block) => block.hint(),
-            Self::Certificate(Certificate::Notarization(it)) => it.hint(),
-            Self::Certificate(Certificate::Nullification(it, highest)) => {
-                it.hint().and(highest.as_ref().map(|it| it.hint()))
+            Self::Certificate(Certificate::Notarization(notarization)) => notarization.hint(),
+            Self::Certificate(Certificate::Nullification(nullification, highest)) => {
+                nullification.hint().and(highest.as_ref().map(|highest| highest.hint()))
             }
-            Self::Decided(it) => {
-                let finalization = it.finalization.as_ref().map(|it| it.hint());
-                it.block.hint().and(Some(it.notarization.hint())).and(finalization)
+            Self::Decided(Decided { block, notarization, finalization }) => {
+                let finalization = finalization.as_ref().map(|finalization| finalization.hint());
+                block.hint().and(Some(notarization.hint())).and(finalization)
             }
             Self::Vote(_)
             | Self::Barred { .. }

@@ -61,7 +61,7 @@ impl Decided {
         // E3: a closing block that is only notarized can still be skipped.
         let is_own =
             (finalization.view, finalization.block) == (self.block.header.view, self.block.hash());
-        self.block.closing().filter(|_| is_own)
+        if is_own { self.block.closing() } else { None }
     }
 
     /// Verifies that `validators` ended the epoch of `context` with this block, and returns its
@@ -73,7 +73,10 @@ impl Decided {
             && block.closes_own_epoch()
             && (network, epoch) == (context.network, context.epoch)
             && (notarization.view, notarization.block) == (view, block.hash());
-        let closing = self.as_end().filter(|_| is_consistent)?;
+        if !is_consistent {
+            return None;
+        }
+        let closing = self.as_end()?;
         finalization.as_ref()?.verify(validators, context, |_| false).ok()?;
         notarization.verify(validators, context, |_| false).ok()?;
         Some(closing)
@@ -150,9 +153,10 @@ impl Consensus {
         self.outputs.push_back(Output::Ended(Box::new(ended.end.clone())));
         // E5: an epoch can have several ends, but all name the same last ordinary block. Only that
         // block gives every node the same root.
-        let root = match self.has(Flaw::OpeningOnClosing) {
-            true => ended.end.block.header,
-            false => *self.tree.root(),
+        let root = if self.has(Flaw::OpeningOnClosing) {
+            ended.end.block.header
+        } else {
+            *self.tree.root()
         };
         self.begin_epoch(ended, &closing, root);
         if matches!(self.memory, Memory::Barred { .. }) {
@@ -187,11 +191,13 @@ impl Consensus {
             .with_hooks(self.validators.hooks().clone());
         let rng = Rng::new(self.rng.bytes32());
         let key = self.key.clone();
+        // Genesis is identified by the network id, not by the hash of its header.
         let hash = if root.height == Height(0) { context.network } else { root.hash() };
         // E5: nodes may hold ends from different views, so views do not count from the end.
-        let base = match self.has(Flaw::ViewsFromClosing) || self.has(Flaw::OpeningOnClosing) {
-            true => Parent { view: ended.end.block.header.view, hash },
-            false => closing.last,
+        let base = if self.has(Flaw::ViewsFromClosing) || self.has(Flaw::OpeningOnClosing) {
+            Parent { view: ended.end.block.header.view, hash }
+        } else {
+            closing.last
         };
         let root = (root, hash);
         let next = Self::above(context, validators, key, base, root, self.config, self.now, rng);
@@ -316,6 +322,7 @@ impl Consensus {
             | Message::Answer(_)
             | Message::Gathered(_) => {
                 let pause = self.pacemaker.reply_timeout() / 4;
+                // One above the last height, so that a neighbour with all blocks requests the end.
                 let status = Status { view: view.next(), finalized: closing.height.next() };
                 let may = self.sync.may_be_sent_status(link, self.now, pause);
                 may.then_some(Message::Status(status))
@@ -330,5 +337,5 @@ impl Consensus {
 
 /// The epoch that `end` closes.
 fn epoch_of(end: &Decided) -> Option<Epoch> {
-    end.as_end().map(|_| end.block.header.epoch)
+    end.as_end().is_some().then_some(end.block.header.epoch)
 }

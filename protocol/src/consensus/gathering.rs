@@ -58,7 +58,7 @@ impl Quorum {
 /// A validator broadcasts its vote this many views before it leads. Certificates contain only the
 /// earliest votes, and a validator that is not seen for
 /// [`INACTIVE_AFTER`](super::activity::INACTIVE_AFTER) views is skipped as leader.
-const SHOWS_BEFORE: u64 = 5;
+const BROADCAST_VIEWS_AHEAD: u64 = 5;
 
 /// The number of leaders that gather a view's nullify votes. If a third of the validators is
 /// faulty, all of them are in one view of 27.
@@ -100,8 +100,8 @@ impl Consensus {
 
     fn gathering_links(&self, vote: &Vote) -> Option<Vec<LinkId>> {
         let view = vote.view();
-        let shows = self.validators.leader(View(view.0 + SHOWS_BEFORE)) == vote.voter;
-        if !self.gathers() || shows {
+        let leads_soon = self.validators.leader(View(view.0 + BROADCAST_VIEWS_AHEAD)) == vote.voter;
+        if !self.gathers() || leads_soon {
             return None;
         }
         let (skipped, count) = match vote.statement {
@@ -117,7 +117,8 @@ impl Consensus {
         };
         let gatherers = self.gatherers(view).skip(skipped).take(count);
         let link = |gatherer| self.sync.link_to(self.validators.peer(gatherer)?);
-        let links: Option<Vec<_>> = gatherers.filter(|it| *it != vote.voter).map(link).collect();
+        let links: Option<Vec<_>> =
+            gatherers.filter(|gatherer| *gatherer != vote.voter).map(link).collect();
         links.filter(|links| !links.is_empty())
     }
 
@@ -146,7 +147,10 @@ impl Consensus {
         turn: Turn,
         quorum: impl FnOnce() -> Quorum,
     ) {
-        let Some(by) = self.index().filter(|_| self.gathers()) else { return };
+        if !self.gathers() {
+            return;
+        }
+        let Some(by) = self.index() else { return };
         if self.gatherers(view).nth(turn as usize) == Some(by) {
             let message = Message::Gathered(Aggregate { by, quorum: quorum() });
             self.outputs.push_back(Output::Broadcast { message, attempt: 0 });
@@ -166,8 +170,8 @@ impl Consensus {
         }
         let is_good = match quorum {
             _ if self.has(Flaw::GatheredUnchecked) => self.believe(quorum),
-            Quorum::Notarization(it) => self.take_notarization(it),
-            Quorum::Finalization(it) => self.take_finalization(it),
+            Quorum::Notarization(notarization) => self.take_notarization(notarization),
+            Quorum::Finalization(finalization) => self.take_finalization(finalization),
         };
         if is_good {
             self.outputs.push_back(Output::Relay);
@@ -179,8 +183,8 @@ impl Consensus {
     /// Implements [`Flaw::GatheredUnchecked`].
     fn believe(&mut self, quorum: &Quorum) -> bool {
         match quorum.clone() {
-            Quorum::Notarization(it) => self.accept_notarization(it),
-            Quorum::Finalization(it) => self.accept_finalization(it),
+            Quorum::Notarization(notarization) => self.accept_notarization(notarization),
+            Quorum::Finalization(finalization) => self.accept_finalization(finalization),
         }
         true
     }

@@ -20,6 +20,7 @@ impl Consensus {
     pub(super) fn request_handover(&mut self, link: LinkId, vote: &Vote) {
         let Statement::Finalize { view, block } = vote.statement else { return };
         self.verify_all_deferred(view);
+        // The deferred votes may have completed the notarization, and so ended the view.
         if view < self.view {
             return;
         }

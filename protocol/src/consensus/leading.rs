@@ -16,7 +16,8 @@ impl Consensus {
 
     /// Whether this node leads one of the next `views` views, including the current one.
     pub(crate) fn leads_within(&self, views: u64) -> bool {
-        (0..views).any(|it| self.index() == Some(self.validators.leader(View(self.view.0 + it))))
+        let leader = |ahead: u64| self.validators.leader(View(self.view.0 + ahead));
+        (0..views).any(|ahead| self.index() == Some(leader(ahead)))
     }
 
     /// Whether this demand for a block on `tip` would change anything.
@@ -28,7 +29,7 @@ impl Consensus {
     pub(crate) fn headers_from_tip(&self) -> impl Iterator<Item = &Header> {
         let root = self.tree.root().height;
         successors(self.tree.header(&self.tip().hash), move |header| {
-            self.tree.header(&header.parent.hash).filter(|_| header.height > root)
+            if header.height > root { self.tree.header(&header.parent.hash) } else { None }
         })
     }
 
@@ -62,7 +63,8 @@ impl Consensus {
 
     /// Whether any validator has nullified the current view.
     pub(crate) fn has_nullify_vote(&self) -> bool {
-        self.rounds.get(&self.view).is_some_and(|it| it.heard_from(Kind::Nullify).next().is_some())
+        let round = self.rounds.get(&self.view);
+        round.is_some_and(|round| round.heard_from(Kind::Nullify).next().is_some())
     }
 
     /// Until when the leader may collect transactions without putting the view at risk.

@@ -102,7 +102,7 @@ impl Consensus {
         if self.leader_is_absent() {
             return Some(SkipCause::Absent);
         }
-        self.on_probation(self.validators.leader(self.view)).map(|it| it.cause)
+        self.on_probation(self.validators.leader(self.view)).map(|skipped| skipped.cause)
     }
 
     /// Returns the leaders that this node skips.
@@ -145,11 +145,17 @@ impl Consensus {
 
     fn on_probation(&self, validator: ValidatorIndex) -> Option<SkippedLeader> {
         let records = &self.probation.records;
-        let record = records.get(&validator).filter(|it| it.until > self.finalized().time)?;
-        let time = self.tip_time().filter(|time| *time < record.until && self.uses_probation())?;
-        // L4.
+        let record =
+            records.get(&validator).filter(|record| record.until > self.finalized().time)?;
+        let time = self.tip_time()?;
+        if time >= record.until || !self.uses_probation() {
+            return None;
+        }
+        // L4: at most f are skipped. Validators that are down or have more timeouts come first.
         let comes_first = |other: &ValidatorIndex| match records.get(other) {
-            Some(it) if time < it.until => (it.timeouts, *other) > (record.timeouts, validator),
+            Some(theirs) if time < theirs.until => {
+                (theirs.timeouts, *other) > (record.timeouts, validator)
+            }
             Some(_) | None => self.is_down(*other),
         };
         if self.validators.indexes().filter(comes_first).count() >= self.validators.faults() {

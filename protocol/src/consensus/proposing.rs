@@ -327,14 +327,14 @@ impl Consensus {
             round.proposal.is_none() && round.notarized_by(leader) == Some(hash)
         });
         // Verified in any case: a neighbour that fetches the block here would blame this node.
-        let is_just = self.take_justification(&block.justification);
-        if is_just
+        let is_valid = self.take_justification(&block.justification);
+        if is_valid
             && is_proposal
             && let Some(round) = self.rounds.get_mut(&view)
         {
             round.proposal = Some(hash);
         }
-        is_just
+        is_valid
     }
 
     /// Requests a missing block that prevents proposing, validating or finalizing in this view.
@@ -453,9 +453,9 @@ impl Consensus {
         // Closing blocks are not part of the chain (E2). Finalizing one finalizes the ordinary
         // blocks below it, and ends the epoch (E3).
         let is_ordinary =
-            |hash: &&BlockHash| self.tree.block(hash).is_some_and(|it| !it.is_closing());
+            |hash: &&BlockHash| self.tree.block(hash).is_some_and(|block| !block.is_closing());
         let ordinary = path.iter().take_while(is_ordinary).count();
-        let closing = self.tree.block(&hash).filter(|_| ordinary < path.len()).cloned();
+        let closing = if ordinary < path.len() { self.tree.block(&hash).cloned() } else { None };
         for (at, (hash, notarization)) in path[..ordinary].iter().zip(notarizations).enumerate() {
             let block = self.tree.finalize(hash);
             self.absences.on_block(&block.header, &self.validators);
@@ -464,7 +464,7 @@ impl Consensus {
                 .rounds
                 .get(&block.header.view)
                 .and_then(|round| round.finalization.clone())
-                .filter(|it| it.block == *hash);
+                .filter(|finalization| finalization.block == *hash);
             let own = finalization.clone();
             let decided = Decided { block: (*block).clone(), notarization, finalization };
             // The block is reported without waiting for this record. Its finality rests on the
@@ -489,7 +489,7 @@ impl Consensus {
         for (at, hash) in path.iter().enumerate() {
             let child = path.get(at + 1).and_then(|child| self.tree.block(child));
             let carried = child.and_then(|child| child.justification.parent.as_ref());
-            let carried = carried.filter(|it| it.block == *hash).cloned();
+            let carried = carried.filter(|notarization| notarization.block == *hash).cloned();
             let view = self.tree.header(hash)?.view;
             let found = carried
                 .or_else(|| self.tree.notarization(hash).cloned())
@@ -506,10 +506,10 @@ impl Consensus {
 
     /// The finalization of the highest ordinary block for which nothing remains to be done.
     fn newest_executed_finalization(&self) -> Option<Finalization> {
-        let is_ready = |it: &&Finalization| {
-            self.tree.verdict(&it.block) == Some(Verdict::Valid)
-                && self.tree.block(&it.block).is_some_and(|block| !block.is_closing())
-                && self.notarization_of(it.view, &it.block).is_some()
+        let is_ready = |finalization: &&Finalization| {
+            self.tree.verdict(&finalization.block) == Some(Verdict::Valid)
+                && self.tree.block(&finalization.block).is_some_and(|block| !block.is_closing())
+                && self.notarization_of(finalization.view, &finalization.block).is_some()
         };
         let rounds = self.rounds.values().rev();
         rounds.filter_map(|round| round.finalization.as_ref()).find(is_ready).cloned()
@@ -520,7 +520,7 @@ impl Consensus {
     fn newest_finalization(&self) -> Option<Finalization> {
         let finalizations =
             self.rounds.values().rev().filter_map(|round| round.finalization.as_ref());
-        let complete = |it: &&Finalization| self.tree.path(&it.block).is_ok();
+        let complete = |finalization: &&Finalization| self.tree.path(&finalization.block).is_ok();
         finalizations.clone().find(complete).or_else(|| finalizations.clone().next()).cloned()
     }
 
@@ -536,8 +536,8 @@ impl Consensus {
     }
 
     fn notarization_of(&self, view: View, block: &BlockHash) -> Option<Notarization> {
-        let highest = self.highest.as_ref().filter(|it| it.view == view);
+        let highest = self.highest.as_ref().filter(|highest| highest.view == view);
         let round = self.rounds.get(&view).and_then(|round| round.notarization.as_ref());
-        highest.or(round).filter(|it| it.block == *block).cloned()
+        highest.or(round).filter(|notarization| notarization.block == *block).cloned()
     }
 }

@@ -68,7 +68,9 @@ impl Consensus {
                 let closing = ended.end.as_end().ok_or(ReplayError::End)?;
                 let root = *self.tree.root();
                 self.begin_epoch(*ended, &closing, root);
-                promises.map_or(Ok(()), |promises| self.restore_promises(promises))?;
+                if let Some(promises) = promises {
+                    self.restore_promises(promises)?;
+                }
                 Entry::Snapshot(certified)
             }
             (_, entry) => entry,
@@ -146,7 +148,9 @@ impl Consensus {
             Certificate::Nullification(nullification, highest) => {
                 let round = self.rounds.entry(nullification.view).or_default();
                 round.nullification = Some(nullification.clone());
-                highest.iter().for_each(|highest| self.restore_notarization(highest));
+                if let Some(highest) = highest {
+                    self.restore_notarization(highest);
+                }
             }
         }
         self.restore_view(certificate.view().next(), Some(certificate));

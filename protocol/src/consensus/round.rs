@@ -217,7 +217,7 @@ impl Round {
             votes.push(vote);
             return true;
         }
-        let Err(position) = votes.binary_search_by_key(&vote.voter, |it| it.voter) else {
+        let Err(position) = votes.binary_search_by_key(&vote.voter, |kept| kept.voter) else {
             return false;
         };
         votes.insert(position, vote);
@@ -267,7 +267,7 @@ pub(super) const fn stated_highest(vote: &Vote) -> View {
 }
 
 fn find(votes: &[Vote], voter: ValidatorIndex) -> Option<&Vote> {
-    votes.get(votes.binary_search_by_key(&voter, |it| it.voter).ok()?)
+    votes.get(votes.binary_search_by_key(&voter, |vote| vote.voter).ok()?)
 }
 
 fn quorum_block(votes: &[Vote], quorum: usize) -> Option<BlockHash> {

@@ -140,12 +140,13 @@ impl ViewResponses {
         reply_timeout: Duration,
         pause: Duration,
     ) -> Option<u8> {
-        let waits = |it: &&Asked| {
-            it.answered.is_some_and(|(at, _)| !is_new_request(now, at, reply_timeout))
+        let waits = |asked: &&Asked| {
+            asked.answered.is_some_and(|(at, _)| !is_new_request(now, at, reply_timeout))
         };
-        let least = self.asked.values().filter(waits).map(|it| it.broadcasts).min()?;
-        let asked = self.asked.get_mut(&requester).filter(|it| it.broadcasts <= least)?;
-        if now < self.broadcast_at {
+        let least = self.asked.values().filter(waits).map(|asked| asked.broadcasts).min()?;
+        let asked = self.asked.get_mut(&requester)?;
+        // The requester with the fewest broadcasts goes first, so that others cannot starve it.
+        if asked.broadcasts > least || now < self.broadcast_at {
             return None;
         }
         asked.broadcasts += 1;
@@ -166,9 +167,9 @@ impl ViewResponses {
     ) -> Option<&Asked> {
         let asked = self.asked.get_mut(&view_response.requester)?;
         let begins = self.relays_at.max(now);
-        let is_calm = begins.since(now) <= RELAY_INTERVAL * validators;
-        let goes = asked.nonce == view_response.nonce && is_calm;
-        if !goes || !passed(asked).insert(view_response.voter) {
+        let is_within_rate = begins.since(now) <= RELAY_INTERVAL * validators;
+        let is_allowed = asked.nonce == view_response.nonce && is_within_rate;
+        if !is_allowed || !passed(asked).insert(view_response.voter) {
             return None;
         }
         self.relays_at = begins + RELAY_INTERVAL;
@@ -194,10 +195,11 @@ impl Consensus {
         let neighbour = self.route_to_validator(requester);
         let (link, message) = (neighbour.unwrap_or(link), Message::Answer(view_response));
         self.outputs.push_back(Output::Send { link, message });
+        // A broadcast is only for a repeated request whose response others could have dropped.
         if times == 0 || neighbour.is_some_and(|link| self.is_validator_link(link)) {
             return;
         }
-        let pause = BROADCAST_INTERVAL * self.count_of_validators();
+        let pause = BROADCAST_INTERVAL * self.validator_count();
         if let Some(attempt) =
             self.view_responses.may_broadcast(now, requester, reply_timeout, pause)
         {
@@ -206,7 +208,7 @@ impl Consensus {
         }
     }
 
-    fn count_of_validators(&self) -> u32 {
+    fn validator_count(&self) -> u32 {
         u32::try_from(self.validators.len()).expect("validator indexes fit in 16 bits")
     }
 
@@ -217,21 +219,23 @@ impl Consensus {
     /// Forwards another validator's response to the requester, directly or back along the path of
     /// the request.
     pub(super) fn forward_answer(&mut self, view_response: ViewResponse) {
-        let there = self.route_to_validator(view_response.requester);
-        let (now, validators) = (self.now, self.count_of_validators());
-        let asked =
-            self.view_responses.may_relay(now, &view_response, validators, |it| &mut it.forwarded);
-        if let Some(way) = asked.map(|it| it.link) {
-            let (link, message) = (there.unwrap_or(way), Message::Answer(view_response));
+        let direct = self.route_to_validator(view_response.requester);
+        let (now, validators) = (self.now, self.validator_count());
+        let asked = self
+            .view_responses
+            .may_relay(now, &view_response, validators, |asked| &mut asked.forwarded);
+        if let Some(asked) = asked {
+            let (link, message) = (direct.unwrap_or(asked.link), Message::Answer(view_response));
             self.outputs.push_back(Output::Send { link, message });
         }
     }
 
     /// Relays a broadcast response to a known request.
     pub(super) fn relay_answer(&mut self, view_response: &ViewResponse) {
-        let (now, validators) = (self.now, self.count_of_validators());
-        let passes =
-            self.view_responses.may_relay(now, view_response, validators, |it| &mut it.relayed);
+        let (now, validators) = (self.now, self.validator_count());
+        let passes = self
+            .view_responses
+            .may_relay(now, view_response, validators, |asked| &mut asked.relayed);
         if passes.is_some() {
             self.outputs.push_back(Output::Relay);
         }

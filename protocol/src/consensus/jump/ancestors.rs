@@ -25,21 +25,24 @@ impl Consensus {
     pub(in crate::consensus) fn proven_prefix(&self, blocks: &[Decided]) -> usize {
         let tip = self.tip();
         let missing = self.tree.path(&tip.hash).err();
-        let is_missing = |it: &Decided| Some(it.block.hash()) == missing;
+        let is_missing = |decided: &Decided| Some(decided.block.hash()) == missing;
         // Between two jumps there is one chain. The last jump may have cut it off above the tip.
-        let shares_chain = |it: &Decided| {
-            let view = it.block.header.view;
+        let shares_chain = |decided: &Decided| {
+            let view = decided.block.header.view;
             let is_kept = view <= tip.view || !is_jump(tip.view, self.view);
-            it.finalization.is_some()
+            decided.finalization.is_some()
                 && is_kept
                 && !is_jump(view, tip.view)
                 && !is_jump(tip.view, view)
         };
         let is_link = |pair: &&[Decided]| pair[1].block.header.parent.hash == pair[0].block.hash();
         let linked = 1 + blocks.windows(2).take_while(is_link).count();
-        let last = blocks.iter().take(linked).rposition(|it| is_missing(it) || shares_chain(it));
+        let is_on_branch = |decided: &Decided| is_missing(decided) || shares_chain(decided);
+        let Some(last) = blocks.iter().take(linked).rposition(is_on_branch) else { return 0 };
+        // Hashes link the earlier blocks to this one, so its proof covers them too.
+        let decided = &blocks[last];
         let is_proven =
-            |it: &Decided| is_missing(it) || is_certified(it, &self.validators, &self.context);
-        last.filter(|last| is_proven(&blocks[*last])).map_or(0, |last| last + 1)
+            is_missing(decided) || is_certified(decided, &self.validators, &self.context);
+        if is_proven { last + 1 } else { 0 }
     }
 }

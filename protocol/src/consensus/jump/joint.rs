@@ -87,7 +87,7 @@ impl Consensus {
     /// J1: whether this is one of several validators, and its next views may have been used. Where
     /// faults are tolerated, a restart is no reason to think so.
     pub(in crate::consensus) fn is_in_doubt(&self) -> bool {
-        self.jump.doubt.is_some_and(|it| it == Doubt::Loss || self.validators.faults() == 0)
+        self.jump.doubt.is_some_and(|doubt| doubt == Doubt::Loss || self.validators.faults() == 0)
             && self.signer.is_some()
             && self.validators.len() > 1
             && self.is_intact()
@@ -121,21 +121,26 @@ impl Consensus {
             self.jump.joint.announced = None;
             return;
         }
-        let offers: Vec<Offer> = self.jump.joint.offers.all().map(|it| it.offer).collect();
+        let offers: Vec<Offer> =
+            self.jump.joint.offers.all().map(|received| received.offer).collect();
         let stance = self.stance();
         let may_offer = now >= self.jump.joint.echoes_from
             || stance.is_seeking
             || offers.iter().any(|offer| offer.has_jumped);
-        let target = stance.offer(&offers, self.validators.faults()).filter(|_| may_offer);
-        self.announce(target.or_else(|| self.is_jumping().then_some(self.view)));
-        let Some(target) = target else { return };
+        let target = if may_offer { stance.offer(&offers, self.validators.faults()) } else { None };
+        let Some(target) = target else {
+            // Until its jump has a certificate, it keeps offering the view that it has jumped to.
+            return self.announce(self.is_jumping().then_some(self.view));
+        };
+        self.announce(Some(target));
         self.jump.joint.target = Some((target, now + COMMITMENT));
         if self.may_jump_to(target) {
             self.answer_open_offers();
             self.jump.joint.jumped_at = now;
             self.jump_to(target);
-            let votes = self.jump.joint.offers.all().filter_map(|it| it.vote);
-            for vote in votes.filter(|it| it.get().view() == target).collect::<Vec<_>>() {
+            // The jump votes that arrived earlier can be counted only now, in their view.
+            let votes = self.jump.joint.offers.all().filter_map(|received| received.vote);
+            for vote in votes.filter(|vote| vote.get().view() == target).collect::<Vec<_>>() {
                 self.count(vote);
                 if let Some(link) = self.route_to_validator(vote.get().voter) {
                     self.request_its_notarization(link, vote.get());
@@ -167,11 +172,12 @@ impl Consensus {
 
     /// J3: the offers whose authors need not exchange blocks with this validator first.
     pub(super) fn level_offers(&self) -> Vec<Offer> {
-        let level = self.jump.joint.offers.all().filter(|it| !self.has_other_blocks(it));
-        level.map(|it| it.offer).collect()
+        let level =
+            self.jump.joint.offers.all().filter(|received| !self.has_other_blocks(received));
+        level.map(|received| received.offer).collect()
     }
 
-    /// J3.
+    /// J3: whether a quorum has offered `target`, and this validator is ready to jump.
     fn may_jump_to(&self, target: View) -> bool {
         let offers = self.level_offers();
         let tip = self.tip().hash;
@@ -230,7 +236,7 @@ impl Consensus {
         } else if !is_urgent {
             return;
         }
-        let request = is_due.then(|| self.view_request_in_doubt()).flatten();
+        let request = if is_due { self.view_request_in_doubt() } else { None };
         self.attempt = self.attempt.wrapping_add(1).max(1);
         for message in self.signed_offer(target).into_iter().chain(request) {
             self.outputs.push_back(Output::Broadcast { message, attempt: self.attempt });
@@ -266,6 +272,7 @@ impl Consensus {
         view: View,
     ) {
         let joint = &mut self.jump.joint;
+        // Release 0.5.0, which makes open offers, responds even when it is in doubt.
         if joint.nonce == Some(nonce) && !joint.offers.is_open(voter) {
             joint.responses.entry(voter).or_insert(view);
         }
@@ -291,13 +298,15 @@ impl Consensus {
         }
         let faults = self.validators.faults();
         let fallback = self.next_fallback(pending);
-        if self.vouchers().count() <= faults && fallback.is_none_or(|it| self.now < it.due_at()) {
+        if self.vouchers().count() <= faults && fallback.is_none_or(|wait| self.now < wait.due_at())
+        {
             self.jump.joint.fallback = fallback;
             return;
         }
         self.assert_only_others_count();
         if faults > 0 {
             let highest = self.vouchers().map(|(_, view)| view).max();
+            // J1: a lost vote may be for the view after the highest reported one.
             self.jump.joint.last_used = highest.unwrap_or_default().next();
         }
         // Nobody can count on an offer that was never sent. With f faulty ones, it would be echoed.
@@ -345,22 +354,22 @@ impl Consensus {
         if self.is_jumping() && !self.is_only_validator() {
             let silent = self.silent_validators();
             let is_stuck = self.now >= self.jumped_at() + ADVICE_AFTER && !silent.is_empty();
-            return is_stuck.then_some(JumpWait::Votes(silent)).or(ancestors);
+            return if is_stuck { Some(JumpWait::Votes(silent)) } else { ancestors };
         }
         if !self.is_restored() {
             return ancestors;
         }
         let joint = &self.jump.joint;
-        let others = || self.validators.indexes().filter(|it| Some(*it) != self.index());
+        let others = || self.validators.indexes().filter(|index| Some(*index) != self.index());
         if self.fetches_lost_blocks() || self.tree.path(&self.tip().hash).is_err() {
             return Some(JumpWait::Blocks);
         }
-        if joint.fallback.is_some_and(|it| it.due_at() <= self.now + FALLBACK_WAIT) {
+        if joint.fallback.is_some_and(|wait| wait.due_at() <= self.now + FALLBACK_WAIT) {
             return Some(JumpWait::Fallback);
         }
-        let is_silent = |it: &_| {
-            joint.offers.get(*it).is_none_or(|offer| self.has_other_blocks(offer))
-                && !joint.responses.contains_key(it)
+        let is_silent = |index: &_| {
+            joint.offers.get(*index).is_none_or(|offer| self.has_other_blocks(offer))
+                && !joint.responses.contains_key(index)
         };
         Some(JumpWait::Quorum(others().filter(is_silent).collect()))
     }

@@ -174,17 +174,14 @@ impl Consensus {
     /// The peers from which this sole validator has fetched lost blocks, and how many from each.
     pub(crate) fn fetched_blocks(&self) -> impl Iterator<Item = (PeerId, u64)> {
         // One of several validators cannot tell whether the network had lost them.
-        self.jump
-            .fetched
-            .iter()
-            .filter(|_| self.is_only_validator())
-            .map(|(peer, blocks)| (*peer, *blocks))
+        let fetched = self.is_only_validator().then_some(&self.jump.fetched);
+        fetched.into_iter().flatten().map(|(peer, blocks)| (*peer, *blocks))
     }
 
     /// Notes a verified block from a peer. A sole validator has signed it, so its journal is old.
     pub(super) fn note_fetched_block(&mut self, link: LinkId) {
         let is_lost = self.jump_at().is_some() || self.is_restored();
-        if let Some(peer) = self.sync.peer(link).filter(|_| is_lost) {
+        if is_lost && let Some(peer) = self.sync.peer(link) {
             self.jump.require(Doubt::Loss);
             self.jump.fetched_at = self.now;
             *self.jump.fetched.entry(peer).or_default() += 1;
@@ -245,12 +242,14 @@ impl Consensus {
     /// J6: drops a replayed tip whose blocks may be lost, unless an own vote relies on it.
     pub(super) fn drop_lost_tip(&mut self) {
         let root = self.tree.root().view;
-        let own = self.jump.final_notarization.take().filter(|it| it.view == root);
+        let own =
+            self.jump.final_notarization.take().filter(|notarization| notarization.view == root);
         let is_lost = (self.is_restored() || self.is_jumping())
             && self.tree.path(&self.tip().hash).is_err()
             && !self.ballot.relies_on_views_above(root);
         if is_lost && (own.is_some() || root == self.base.view) {
-            self.highest = own.filter(|_| root > self.base.view);
+            // The epoch's base has no notarization in this epoch.
+            self.highest = if root > self.base.view { own } else { None };
             self.entered_by = None;
             // In a later view, it would count responses without holding their certificates.
             self.view = root.next().max(self.ballot.last_view());

@@ -84,67 +84,77 @@ impl Model {
     /// J2 and J3. Returns the validator's next state, and the offer that it repeats.
     fn react(
         self,
-        mut it: Validator,
+        mut validator: Validator,
         offers: &[Offer],
         is_overdue: bool,
         is_advised: bool,
     ) -> (Validator, Offer) {
         let stance = Stance {
-            view: View(it.view.into()),
-            target: it.target.map(|view| View(view.into())),
-            is_seeking: it.is_in_doubt || it.is_jumping() && is_overdue,
+            view: View(validator.view.into()),
+            target: validator.target.map(|view| View(view.into())),
+            is_seeking: validator.is_in_doubt || validator.is_jumping() && is_overdue,
             follows_one: self.faults() == 0 || is_advised,
         };
         let Some(target) = stance.offer(offers, self.faults()) else {
-            return (it, if it.is_jumping() { offer(it.view, true) } else { Offer::default() });
+            return (
+                validator,
+                if validator.is_jumping() { offer(validator.view, true) } else { Offer::default() },
+            );
         };
         let view = target.0 as u8;
-        it.target = Some(view);
-        it.offered |= 1 << view;
+        validator.target = Some(view);
+        validator.offered |= 1 << view;
         if is_agreed(target, offers, self.quorum()) {
-            let voted = it.voted | 1 << view;
-            it = Validator { is_in_doubt: false, view, target: None, voted, ..it };
+            let voted = validator.voted | 1 << view;
+            validator = Validator { is_in_doubt: false, view, target: None, voted, ..validator };
         }
-        (it, offer(view, it.is_jumping()))
+        (validator, offer(view, validator.is_jumping()))
     }
 
     /// J1: whether enough validators vouch for this one. A faulty one does.
-    fn is_vouched_for(self, it: Validator, all: &[Validator]) -> bool {
-        let vouching = all.iter().filter(|other| other.votes() && other.view <= it.view);
+    fn is_vouched_for(self, validator: Validator, all: &[Validator]) -> bool {
+        let vouching = all.iter().filter(|other| other.votes() && other.view <= validator.view);
         vouching.count() + self.faulty > self.faults()
     }
 
     /// The views that can be entered with a certificate from these validators.
     fn certified(self, all: &[Validator]) -> impl Iterator<Item = u8> {
-        let voters = |view: u8| all.iter().filter(|it| it.voted >> view & 1 == 1).count();
+        let voters =
+            |view: u8| all.iter().filter(|validator| validator.voted >> view & 1 == 1).count();
         let jumps = (2..32).filter(move |view| voters(*view) + self.faulty >= self.quorum());
-        jumps.map(|view| view + 1).chain(all.iter().map(|it| it.view).filter(|it| it % 2 == 1))
+        jumps
+            .map(|view| view + 1)
+            .chain(all.iter().map(|validator| validator.view).filter(|view| view % 2 == 1))
     }
 
     /// All states that one validator can take next.
     fn steps(self, all: &[Validator], index: usize) -> Vec<Validator> {
-        let it = all[index];
-        let later = self.certified(all).filter(|view| *view > it.view);
-        let mut next: Vec<_> = later.map(|view| Validator { view, ..it }).collect();
-        if self.is_vouched_for(it, all) {
-            next.push(Validator { is_in_doubt: false, ..it });
+        let validator = all[index];
+        let later = self.certified(all).filter(|view| *view > validator.view);
+        let mut next: Vec<_> = later.map(|view| Validator { view, ..validator }).collect();
+        if self.is_vouched_for(validator, all) {
+            next.push(Validator { is_in_doubt: false, ..validator });
         }
         if self.forgets {
-            let is_in_doubt = it.is_in_doubt && !self.forgets_doubt;
-            next.push(Validator { is_in_doubt, target: None, ..it });
+            let is_in_doubt = validator.is_in_doubt && !self.forgets_doubt;
+            next.push(Validator { is_in_doubt, target: None, ..validator });
         }
-        if it.needs_target() {
-            next.extend(CLOCKS.map(|view| Validator { target: Some(view), ..it }));
+        if validator.needs_target() {
+            next.extend(CLOCKS.map(|view| Validator { target: Some(view), ..validator }));
             return next;
         }
         let faulty = Validator { offered: u32::MAX, voted: u32::MAX, ..Validator::default() };
         let mut heard = vec![Vec::new()];
         for other in [&all[..index], &all[index + 1..], &vec![faulty; self.faulty]].concat() {
-            let with = |offer| heard.iter().map(move |it: &Vec<Offer>| [it, &[offer][..]].concat());
+            let with = |offer| {
+                heard.iter().map(move |offers: &Vec<Offer>| [offers, &[offer][..]].concat())
+            };
             heard = other.known_as().into_iter().flat_map(with).collect();
         }
         for offers in heard {
-            next.extend([false, true].map(|overdue| self.react(it, &offers, overdue, false).0));
+            next.extend(
+                [false, true].map(|overdue| self.react(validator, &offers, overdue, false).0),
+            );
         }
         next.sort_unstable();
         next.dedup();
@@ -159,9 +169,9 @@ impl Model {
         let mut seen = BTreeSet::from([start.concat()]);
         while let Some(all) = pending.pop() {
             for index in 0..all.len() {
-                for it in self.steps(&all, index) {
+                for validator in self.steps(&all, index) {
                     let mut next = all.clone();
-                    next[index] = it;
+                    next[index] = validator;
                     next.sort_unstable();
                     if seen.insert(next.clone()) {
                         pending.push(next);
@@ -176,22 +186,23 @@ impl Model {
     fn settles(self, all: &mut [Validator], is_advised: bool) -> bool {
         let mut repeated = vec![Offer::default(); all.len()];
         for index in (0..all.len()).cycle().take(8 * all.len()) {
-            let mut it = all[index];
-            it.view = self.certified(all).fold(it.view, u8::max);
-            it.is_in_doubt &= !self.is_vouched_for(it, all);
-            if it.needs_target() {
-                it.target = Some((it.view + 1).next_multiple_of(2));
+            let mut validator = all[index];
+            validator.view = self.certified(all).fold(validator.view, u8::max);
+            validator.is_in_doubt &= !self.is_vouched_for(validator, all);
+            if validator.needs_target() {
+                validator.target = Some((validator.view + 1).next_multiple_of(2));
             }
             let offers = [&repeated[..index], &repeated[index + 1..]].concat();
-            (all[index], repeated[index]) = self.react(it, &offers, true, is_advised);
+            (all[index], repeated[index]) = self.react(validator, &offers, true, is_advised);
         }
-        all.iter().all(|it| it.votes() && it.view == all[0].view)
+        all.iter().all(|validator| validator.votes() && validator.view == all[0].view)
     }
 
     fn outcome(self, mut all: Vec<Validator>) -> Outcome {
         if self.settles(&mut all, false) {
             Outcome::Plays
-        } else if all.iter().any(|it| it.is_jumping()) && self.settles(&mut all, true) {
+        } else if all.iter().any(|validator| validator.is_jumping()) && self.settles(&mut all, true)
+        {
             Outcome::NeedsOperator
         } else {
             Outcome::Halts
@@ -204,8 +215,9 @@ impl Model {
 
     /// Whether a restored validator can vote in a view from before the jump.
     fn reuses_views(self) -> bool {
-        let old_voters =
-            |all: &Vec<Validator>| all.iter().filter(|it| it.votes() && it.view == 0).count();
+        let old_voters = |all: &Vec<Validator>| {
+            all.iter().filter(|validator| validator.votes() && validator.view == 0).count()
+        };
         self.reachable().iter().any(|all| old_voters(all) > self.intact)
     }
 }
@@ -238,7 +250,7 @@ fn the_operators_step_always_helps_even_if_one_validator_stops() {
         let outcomes = model.reachable().into_iter().flat_map(|all| {
             let without = |index| [&all[..index], &all[index + 1..]].concat();
             let quorums: Vec<_> = (0..4).map(without).collect();
-            quorums.into_iter().chain([all]).map(move |it| model.outcome(it))
+            quorums.into_iter().chain([all]).map(move |running| model.outcome(running))
         });
         assert_eq!(outcomes.max(), Some(Outcome::NeedsOperator), "{model:?}");
     }
@@ -256,7 +268,8 @@ fn a_restored_quorum_reuses_no_view_unless_a_restart_ends_the_doubt() {
 
 #[test]
 fn up_to_f_validators_cause_no_jump() {
-    let jumps = |model: Model| model.reachable().iter().flatten().any(|it| it.view > 0);
+    let jumps =
+        |model: Model| model.reachable().iter().flatten().any(|validator| validator.view > 0);
     assert!(!jumps(Model { faulty: 1, ..model(0, 3, 0) }));
     assert!(!jumps(Model { faulty: 1, ..model(1, 5, 0) }));
     assert!(!jumps(model(2, 1, 0)));

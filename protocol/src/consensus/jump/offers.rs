@@ -84,7 +84,7 @@ pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
 impl Offers {
     pub(super) fn expire(&mut self, now: Time) {
         if !self.0.is_empty() {
-            self.0.retain(|_, it| now < it.expires);
+            self.0.retain(|_, received| now < received.expires);
         }
     }
 
@@ -98,7 +98,7 @@ impl Offers {
 
     /// Whether this validator has sent an [`OPEN_OFFER`].
     pub(super) fn is_open(&self, author: ValidatorIndex) -> bool {
-        self.get(author).is_some_and(|it| it.offer.is_open)
+        self.get(author).is_some_and(|received| received.offer.is_open)
     }
 }
 
@@ -151,7 +151,8 @@ impl Consensus {
 
     /// Handles an [`OPEN_OFFER`], which only the link's handshake authenticates.
     pub(in crate::consensus) fn on_open_offer(&mut self, link: LinkId) {
-        let Some(author) = self.validator_on(link).filter(|it| Some(*it) != self.index()) else {
+        let Some(author) = self.validator_on(link).filter(|index| Some(*index) != self.index())
+        else {
             return;
         };
         let expires = self.now + LIFETIME;
@@ -166,11 +167,11 @@ impl Consensus {
     /// later copy may count.
     pub(crate) fn is_early_jump_vote(&self, link: LinkId, vote: &Vote) -> bool {
         let Statement::Nullify { view, highest } = vote.statement else { return false };
-        let known = self.jump.joint.offers.get(vote.voter).filter(|it| self.now < it.expires);
+        let known = self.jump.joint.offers.get(vote.voter).filter(|known| self.now < known.expires);
         view.0 > self.view.0 + VIEW_WINDOW
             && is_jump(highest, view)
             && self.validator_on(link) != Some(vote.voter)
-            && known.is_none_or(|it| it.offer.target != view)
+            && known.is_none_or(|known| known.offer.target != view)
     }
 
     /// Takes a jump vote as an offer, and relays it. Returns false if it is forged.
@@ -181,11 +182,11 @@ impl Consensus {
             return true;
         }
         let now = self.now;
-        let known = self.jump.joint.offers.get(vote.voter).filter(|it| now < it.expires);
+        let known = self.jump.joint.offers.get(vote.voter).filter(|known| now < known.expires);
         // Any other vote may be replayed from a lost branch.
-        let is_current = known.is_some_and(|it| it.offer.target == view)
+        let is_current = known.is_some_and(|known| known.offer.target == view)
             || is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
-        let kept = known.and_then(|it| it.vote);
+        let kept = known.and_then(|known| known.vote);
         if !is_current {
             return true;
         }
@@ -196,7 +197,7 @@ impl Consensus {
                 self.outputs.push_back(Output::Relay);
             }
         } else if kept.is_none_or(|kept| kept.get().view() < view)
-            && known.is_none_or(|it| !it.news.is_spent(now))
+            && known.is_none_or(|known| !known.news.is_spent(now))
         {
             let Some(verified) = vote.verify(&self.validators, &self.context) else { return false };
             let received = self.offer_of(vote.voter);
@@ -210,7 +211,10 @@ impl Consensus {
     }
 
     pub(super) fn signed_offer(&self, target: View) -> Option<Message> {
-        let signer = self.signer.as_ref().filter(|_| !self.withholds_offer())?;
+        let signer = self.signer.as_ref()?;
+        if self.withholds_offer() {
+            return None;
+        }
         let finalized = self.tree.root().view;
         let offer =
             ViewResponse::offer(signer.index, &signer.key, &self.context, finalized, target);
@@ -223,8 +227,8 @@ impl Consensus {
         if self.withholds_offer() {
             return;
         }
-        let open = self.validators.indexes().filter(|it| self.jump.joint.offers.is_open(*it));
-        let links = open.filter_map(|it| self.sync.link_to(self.validators.peer(it)?));
+        let open = self.validators.indexes().filter(|index| self.jump.joint.offers.is_open(*index));
+        let links = open.filter_map(|index| self.sync.link_to(self.validators.peer(index)?));
         let send = |link| Output::Send { link, message: Message::Request(OPEN_OFFER) };
         self.outputs.extend(links.map(send));
     }

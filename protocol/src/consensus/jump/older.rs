@@ -36,7 +36,7 @@ impl Fallback {
 impl Consensus {
     /// Notes the newest rules that a neighbour supports, according to its greeting.
     pub(crate) fn note_supported_rules(&mut self, now: Time, link: LinkId, version: u32) {
-        self.jump.older_links.retain(|it| *it != link && self.sync.peer(*it).is_some());
+        self.jump.older_links.retain(|older| *older != link && self.sync.peer(*older).is_some());
         if version <= LAST_OLDER_RULES {
             self.jump.older_links.insert(link);
             if self.is_restored() {
@@ -54,12 +54,13 @@ impl Consensus {
 
     fn has_older_rules(&self) -> bool {
         let closing = self.ended().and_then(|ended| ended.end.block.closing());
-        self.epoch() == Epoch(0) || closing.is_some_and(|it| it.rules <= LAST_OLDER_RULES)
+        self.epoch() == Epoch(0) || closing.is_some_and(|closing| closing.rules <= LAST_OLDER_RULES)
     }
 
     /// Starts or continues the wait for the fallback, if that is needed.
     pub(super) fn next_fallback(&self, pending: Option<Fallback>) -> Option<Fallback> {
         let mut fallback = pending.unwrap_or(Fallback { since: self.now, is_disputed: false });
+        // The `+ 1` is this validator's own offer.
         fallback.is_disputed |=
             self.jump.joint.offers.all().count() + 1 >= self.validators.quorum();
         let is_enabled = !self.validators.hooks().has_later(LaterFlaw::NoJumpFallback);
@@ -78,7 +79,8 @@ impl Consensus {
         let quorum = self.validators.quorum();
         // J2 and J3: this validator offers the highest target, and counts only offers that agree.
         let own = self.jump.joint.target.map(|(target, _)| target);
-        let target = offers.all().map(|it| it.offer.target).chain(own).max().unwrap_or_default();
+        let target =
+            offers.all().map(|received| received.offer.target).chain(own).max().unwrap_or_default();
         !is_agreed(target, &self.level_offers(), quorum) && offering + vouching >= quorum
     }
 

@@ -43,16 +43,18 @@ impl Stance {
             return Some(highest);
         }
         let others = offers.iter().map(|offer| if offer.is_open { highest } else { offer.target });
-        let mut targets: Vec<View> = others.chain(own).filter(|it| *it > self.view).collect();
+        let mut targets: Vec<View> =
+            others.chain(own).filter(|target| *target > self.view).collect();
         targets.sort_unstable();
         // With f = 0, one offer is enough to be honest, but shows only an ordinary restart.
-        let echo = targets.into_iter().nth_back(faults).filter(|_| faults > 0);
+        let echo = if faults > 0 { targets.into_iter().nth_back(faults) } else { None };
         // A validator that has jumped may have counted on this one's offer.
-        echo.max(own.filter(|_| has_one_jumped || echo.is_some()))
+        if has_one_jumped || echo.is_some() { echo.max(own) } else { None }
     }
 }
 
 /// J3: whether a validator that offers `target` may jump to it.
 pub(super) fn is_agreed(target: View, offers: &[Offer], quorum: usize) -> bool {
+    // The `+ 1` is this validator's own offer.
     offers.iter().filter(|offer| offer.is_open || offer.target >= target).count() + 1 >= quorum
 }

@@ -12,7 +12,10 @@ impl Consensus {
 
     /// When a sole validator's jump is due, if one is pending.
     pub(in crate::consensus) fn jump_at(&self) -> Option<Time> {
-        let doubt = self.jump.doubt.filter(|_| self.is_only_validator() && self.is_intact())?;
+        let doubt = self.jump.doubt?;
+        if !self.is_only_validator() || !self.is_intact() {
+            return None;
+        }
         let is_needed = self.demand.content || self.tip().hash != self.tree.root_hash();
         let at = match doubt {
             Doubt::Loss => self.jump.wait_until(),
@@ -47,8 +50,12 @@ impl Consensus {
     pub(in crate::consensus) fn check_for_copy(&mut self, link: LinkId, message: Message) {
         let vote = match &message {
             Message::Vote(vote) => Some(*vote),
-            Message::Certificate(Certificate::Notarization(it)) => it.votes().next(),
-            Message::Certificate(Certificate::Nullification(it, _)) => it.votes().next(),
+            Message::Certificate(Certificate::Notarization(notarization)) => {
+                notarization.votes().next()
+            }
+            Message::Certificate(Certificate::Nullification(nullification, _)) => {
+                nullification.votes().next()
+            }
             Message::Proposal(_)
             | Message::Block(_)
             | Message::Gathered(_)

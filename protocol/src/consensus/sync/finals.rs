@@ -18,7 +18,7 @@ pub(super) struct Serving {
     /// The last height that it can use.
     until: Height,
     next: Height,
-    gathered: Vec<Decided>,
+    blocks: Vec<Decided>,
     bytes: usize,
 }
 
@@ -78,8 +78,9 @@ impl Consensus {
     /// One that takes over and fails moves behind it, and so cannot keep interrupting a slow link.
     fn has_better_source(&self) -> bool {
         let asked = self.sync.fetch.as_ref().and_then(|fetch| self.sync.links.get(&fetch.link));
-        let Some(asked) = asked.filter(|it| it.is_silent) else { return false };
-        self.next_source().is_some_and(|(_, next)| !next.is_silent && next.rank < asked.rank)
+        let Some(asked) = asked else { return false };
+        asked.is_silent
+            && self.next_source().is_some_and(|(_, next)| !next.is_silent && next.rank < asked.rank)
     }
 
     /// Moves the silent neighbours to the back of the queue, in their order.
@@ -157,7 +158,7 @@ impl Consensus {
         let is_wary = self.is_restored() || self.is_between_branches();
         if is_wary && is_awaited && !self.is_connected(&blocks) {
             self.end_fetch();
-            return self.restart_gathering(link);
+            return self.restart_block_sync(link);
         }
         if is_awaited && self.needs_proof_from(link) {
             blocks.truncate(self.proven_prefix(&blocks));
@@ -183,7 +184,7 @@ impl Consensus {
                 return self.reject_response(link);
             }
             if is_news && !follows {
-                return self.restart_gathering(link);
+                return self.restart_block_sync(link);
             }
             if is_news {
                 self.note_fetched_block(link);
@@ -198,7 +199,8 @@ impl Consensus {
         }
         self.report_fetch(CatchUpStep::Received, link, self.sync.received);
         if self.sync.turns.is_over() {
-            self.sync.inherited_backoff = self.sync.links.get(&link).map_or(0, |it| it.backoff);
+            self.sync.inherited_backoff =
+                self.sync.links.get(&link).map_or(0, |known| known.backoff);
             self.sync.demote(link);
         }
     }
@@ -212,7 +214,7 @@ impl Consensus {
             return self.reject_response(link);
         };
         if from > closing.height && self.tree.path(&hash).is_err() {
-            return self.restart_gathering(link);
+            return self.restart_block_sync(link);
         }
         // If the epoch cannot end yet, blocks are missing that this neighbour did not send.
         self.sync.demote(link);
@@ -226,7 +228,7 @@ impl Consensus {
     /// Restarts from the latest finalized block. A received block does not extend the earlier ones,
     /// so some of those were notarized but will never be finalized. That proves no fault of either
     /// neighbour, but both are demoted, and the sender of the earlier blocks is tried last.
-    fn restart_gathering(&mut self, link: LinkId) {
+    fn restart_block_sync(&mut self, link: LinkId) {
         self.sync.received = Height(0);
         for link in [Some(link), self.sync.received_from.take()].into_iter().flatten() {
             self.sync.demote(link);
@@ -271,10 +273,11 @@ impl Consensus {
         from: Height,
         until: Height,
     ) {
+        // Genesis, at height 0, is not a block in the journal.
         let has = Height(1) <= from && from <= self.tree.root().height;
         let Some(known) = self.sync.links.get(&link) else { return };
         if has && known.serving.is_none() {
-            let serving = Serving { epoch, until, next: from, gathered: Vec::new(), bytes: 0 };
+            let serving = Serving { epoch, until, next: from, blocks: Vec::new(), bytes: 0 };
             self.sync.delayed.insert(link, (known.throttle.next_load(), serving));
             self.serve_delayed();
         }
@@ -302,19 +305,20 @@ impl Consensus {
                 continue;
             }
             link.throttle.charge_load(self.now, size);
-            let fits = serving.gathered.is_empty() || serving.bytes + size <= REPLY_BYTES;
+            // The first block is sent whatever its size, or a large one could never be fetched.
+            let fits = serving.blocks.is_empty() || serving.bytes + size <= REPLY_BYTES;
             let mut ends = true;
-            if let (Some(decided), true) = (&decided, fits) {
-                serving.gathered.push(decided.clone());
+            if fits && let Some(decided) = &decided {
+                serving.blocks.push(decided.clone());
                 serving.bytes += size;
                 serving.next = height.next();
                 ends = serving.next > newest.min(serving.until)
-                    || serving.gathered.len() == DECIDED_PER_REPLY;
+                    || serving.blocks.len() == DECIDED_PER_REPLY;
             }
             if ends {
-                let (gathered, epoch) = (mem::take(&mut serving.gathered), serving.epoch);
+                let (blocks, epoch) = (mem::take(&mut serving.blocks), serving.epoch);
                 link.serving = None;
-                let blocks = List::new(gathered).expect("gathering stops at the list's bound");
+                let blocks = List::new(blocks).expect("gathering stops at the list's bound");
                 let (link, message) = (*id, Message::Decided(blocks));
                 outputs.push(if epoch == self.context.epoch {
                     Output::Send { link, message }

@@ -130,10 +130,10 @@ struct ViewRequest {
 }
 
 /// Maximum number of status intervals without a status while all neighbours have the same one.
-const SILENCE: u32 = 5;
+const MAX_SILENT_INTERVALS: u32 = 5;
 
 /// The approximate number of validators to which a validator sends its status per interval.
-const TOLD_AT_ONCE: usize = 16;
+const STATUS_GROUP_SIZE: usize = 16;
 
 /// The number of other neighbours above which they too are sent the status in groups. Each of them
 /// still gets it at once when its own shows that it lags.
@@ -176,9 +176,10 @@ impl Sync {
 
     /// Whether a neighbour may be sent missing votes now. If so, starts a cooldown of `pause`.
     pub(super) fn may_be_sent_votes(&mut self, link: LinkId, now: Time, pause: Duration) -> bool {
-        let Some(known) = self.links.get_mut(&link).filter(|it| it.next_votes <= now) else {
+        let Some(known) = self.links.get_mut(&link) else { return false };
+        if now < known.next_votes {
             return false;
-        };
+        }
         known.next_votes = now + pause;
         true
     }
@@ -197,6 +198,7 @@ impl Sync {
         if height(status) >= self.claimed {
             self.claimed = height(status);
         } else if before == self.claimed {
+            // This neighbour may have been the only one with the highest claim.
             self.claimed = self.links.values().filter_map(|link| height(link.status)).max();
         }
     }
@@ -239,9 +241,10 @@ impl Sync {
 
     /// Whether a neighbour may be sent a status now. If so, starts a cooldown of `pause`.
     pub(super) fn may_be_sent_status(&mut self, link: LinkId, now: Time, pause: Duration) -> bool {
-        let Some(known) = self.links.get_mut(&link).filter(|it| it.next_status <= now) else {
+        let Some(known) = self.links.get_mut(&link) else { return false };
+        if now < known.next_status {
             return false;
-        };
+        }
         known.next_status = now + pause;
         true
     }
@@ -334,7 +337,7 @@ impl Sync {
         let fetch = self.fetch.iter().map(|fetch| fetch.expires);
         let view_request = self.view_request.iter().map(|view_request| view_request.expires);
         let delayed = self.delayed.values().map(|(at, _)| *at);
-        let retry = Some(self.next_ask).filter(|at| self.lacks_notarization && *at > now);
+        let retry = (self.lacks_notarization && self.next_ask > now).then_some(self.next_ask);
         let timers = wanted.chain(fetch).chain(view_request).chain(delayed);
         timers.chain(retry).chain([self.status_at]).min()
     }
@@ -390,7 +393,9 @@ impl Consensus {
 
     pub(super) fn on_link_down(&mut self, link: LinkId) {
         self.sync.set_status(link, None);
-        if let Some(known) = self.sync.links.remove(&link).filter(|it| it.is_authenticated) {
+        if let Some(known) = self.sync.links.remove(&link)
+            && known.is_authenticated
+        {
             self.note_contact(known.peer);
         }
         self.sync.delayed.remove(&link);
@@ -448,8 +453,9 @@ impl Consensus {
                 None => others.push((*link, usize::from(peer.0[0]) + usize::from(own_byte))),
             }
         }
-        for (links, most) in [(validators, TOLD_AT_ONCE), (others, MANY_NEIGHBOURS)] {
-            let turns = if links.len() > most { links.len().div_ceil(TOLD_AT_ONCE) } else { 1 };
+        for (links, most) in [(validators, STATUS_GROUP_SIZE), (others, MANY_NEIGHBOURS)] {
+            let turns =
+                if links.len() > most { links.len().div_ceil(STATUS_GROUP_SIZE) } else { 1 };
             let turn = self.sync.status_turn % turns;
             for (link, _) in links.into_iter().filter(|(_, group)| group % turns == turn) {
                 self.send_status(link);
@@ -467,7 +473,7 @@ impl Consensus {
     /// Among many validators the latter is not required: statuses that arrive in turns never agree.
     fn is_status_redundant(&self) -> bool {
         let status = self.status();
-        let silence = self.config.status_interval * SILENCE;
+        let silence = self.config.status_interval * MAX_SILENT_INTERVALS;
         self.sync
             .last_status
             .is_some_and(|(last_status, at)| last_status == status && self.now < at + silence)
@@ -534,6 +540,7 @@ impl Consensus {
             }
             let link = view_request.link;
             if is_asked && let Some(known) = self.sync.links.get_mut(&link) {
+                // It has not proved its view in time, so the claim is ignored until it repeats it.
                 known.view = View(0);
                 self.sync.demote(link);
             }
@@ -544,6 +551,7 @@ impl Consensus {
         }
         let further = self.sync.links.iter().filter(|(_, link)| link.view > view);
         let Some((link, _)) = further.min_by_key(|(_, link)| link.rank) else {
+            // The bound is stale. Lowering it saves this search on the next input.
             self.sync.claimed_view =
                 self.sync.links.values().map(|link| link.view).max().unwrap_or_default();
             return;
@@ -604,8 +612,9 @@ impl Consensus {
         }
         match request {
             Request::Notarization { at_least } => {
-                let highest = self.highest.clone().filter(|highest| highest.view >= at_least);
-                if let Some(highest) = highest {
+                if let Some(highest) = self.highest.clone()
+                    && highest.view >= at_least
+                {
                     self.respond(link, Message::Certificate(Certificate::Notarization(highest)));
                 }
             }

@@ -23,33 +23,33 @@ const DROP_ABOVE: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Throttle {
     /// The time at which the bucket will be empty.
-    paid_at: Time,
+    empty_at: Time,
 }
 
 impl Throttle {
     pub(super) const fn new(now: Time) -> Self {
-        Self { paid_at: now }
+        Self { empty_at: now }
     }
 
     /// Charges for a response.
     pub(super) fn charge(&mut self, now: Time, bytes: usize) {
         let cost = Duration::from_micros((bytes as u64).div_ceil(BYTES_PER_MICROSECOND));
-        self.paid_at = self.paid_at.max(now) + cost;
+        self.empty_at = self.empty_at.max(now) + cost;
     }
 
     /// Charges for a block that was read from the journal.
     pub(super) fn charge_load(&mut self, now: Time, bytes: usize) {
         self.charge(now, bytes);
-        self.paid_at = self.paid_at + LOAD_COST;
+        self.empty_at = self.empty_at + LOAD_COST;
     }
 
     /// The earliest time at which finalized blocks may be read.
     pub(super) fn next_load(self) -> Time {
-        Time::from_micros(self.paid_at.as_micros().saturating_sub(DELAY_ABOVE.as_micros() as u64))
+        Time::from_micros(self.empty_at.as_micros().saturating_sub(DELAY_ABOVE.as_micros() as u64))
     }
 
     /// Whether other requests are dropped.
     pub(super) fn is_exhausted(self, now: Time) -> bool {
-        self.paid_at > now + DROP_ABOVE
+        self.empty_at > now + DROP_ABOVE
     }
 }

@@ -62,6 +62,7 @@ impl Turns {
     /// Whether the neighbour of the last request has used up its turn.
     pub(super) fn is_over(&self) -> bool {
         let Self { current, previous, .. } = self;
+        // Compares the two rates by cross-multiplying, because a wait may be zero.
         let is_fast = current.bytes * previous.waited.as_micros()
             > 2 * previous.bytes * current.waited.as_micros();
         let turn = if is_fast { previous.waited * FAST_TURN_FACTOR } else { MIN_TURN };

@@ -29,7 +29,7 @@ pub(super) struct Wanted {
 pub(super) const WANTED: usize = 16;
 
 /// Maximum number of doublings of the delay between requests for one block.
-const MOST_DOUBLINGS: usize = 4;
+const MAX_DOUBLINGS: usize = 4;
 
 /// Attempts to fetch a block before giving up, until it is referenced again.
 const TRIES: usize = 64;
@@ -47,8 +47,10 @@ impl Consensus {
         }
         if self.sync.wanted.len() >= WANTED {
             let oldest = self.sync.wanted.iter().min_by_key(|(_, wanted)| wanted.named);
-            let victim = oldest.filter(|(_, wanted)| wanted.named < named).map(|(hash, _)| *hash);
-            let Some(victim) = victim else { return };
+            let Some((&victim, oldest)) = oldest else { return };
+            if oldest.named >= named {
+                return;
+            }
             self.sync.wanted.remove(&victim);
         }
         let (first, urgent_in, asked_by) = (None, None, BTreeSet::new());
@@ -122,7 +124,7 @@ impl Consensus {
             }
             // A large block takes seconds on a slow link, and requesting it from everybody makes
             // that worse.
-            let doublings = wanted.tries.min(MOST_DOUBLINGS) as u32;
+            let doublings = wanted.tries.min(MAX_DOUBLINGS) as u32;
             wanted.ask_at = now + self.pacemaker.reply_timeout() / 2 * (1 << doublings);
             let first = wanted.first.take().filter(|link| links.contains(link));
             let next = first.or_else(|| links.get(wanted.tries % links.len().max(1)).copied());
@@ -137,7 +139,7 @@ impl Consensus {
     /// Neighbours in the order in which to request a block: the leader, voters of the highest
     /// notarization, the others.
     fn signers_first(&self) -> Vec<LinkId> {
-        let voters = self.highest.iter().flat_map(|it| it.votes()).map(|vote| vote.voter);
+        let voters = self.highest.iter().flat_map(|tip| tip.votes()).map(|vote| vote.voter);
         let signers: BTreeSet<PeerId> =
             voters.filter_map(|voter| self.validators.peer(voter)).collect();
         let leader = self.validators.peer(self.validators.leader(self.view));
