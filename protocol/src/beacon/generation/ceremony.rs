@@ -64,7 +64,7 @@ impl Ceremony {
             generation: Generation::open(EPOCH, members, Height(0)),
             deals: BTreeMap::new(),
             participants: (0..n)
-                .map(|it| Participant::new(NETWORK, index(it), &keypair(it)))
+                .map(|number| Participant::new(NETWORK, index(number), &keypair(number)))
                 .collect(),
             waiting: Vec::new(),
             shares: BTreeMap::new(),
@@ -187,7 +187,8 @@ impl Ceremony {
             }
             Advance::Nothing | Advance::Dealt | Advance::Retired => {}
         }
-        for (version, dealers) in self.generation.forget(|it| self.rolling.contains(&it)) {
+        for (version, dealers) in self.generation.forget(|retired| self.rolling.contains(&retired))
+        {
             for dealer in dealers {
                 self.deals.remove(&(version, dealer)).unwrap();
             }
@@ -205,7 +206,7 @@ impl Ceremony {
             }
             self.block();
         }
-        self.keys.get(&self.generation.version).filter(|_| self.generation.is_active())
+        if self.generation.is_active() { self.keys.get(&self.generation.version) } else { None }
     }
 
     /// Asserts that every tested subset of shares gives the same coin.

@@ -168,7 +168,8 @@ impl Deal {
             knows_one_time: one_time.prove(ONE_TIME, &bound),
             knows_secret: Possession::prove(&polynomial[0], &commitments[0], SECRET, &bound),
             sealed: List::new(sealed.collect()).expect(fits),
-            commitments: List::new(commitments.iter().map(|it| *it.bytes()).collect()).expect(fits),
+            commitments: List::new(commitments.iter().map(|point| *point.bytes()).collect())
+                .expect(fits),
         }
     }
 
@@ -179,7 +180,7 @@ impl Deal {
 
     /// Like [`hash`](Self::hash), with a simulation's hooks.
     pub(super) fn hash_by(&self, hooks: &Hooks) -> Hash {
-        hooks.once(self, |it| Hint::of(it.commitments.as_flattened()), Self::hash)
+        hooks.once(self, |deal| Hint::of(deal.commitments.as_flattened()), Self::hash)
     }
 
     /// Performs all checks that need no receiver's secret.
@@ -196,7 +197,7 @@ impl Deal {
             return Err(DealError::OneTimeKey);
         }
         let lowest = self.commitments.first().and_then(Element::decode);
-        let knows = lowest.is_some_and(|it| self.knows_secret.proves(&it, SECRET, &bound));
+        let knows = lowest.is_some_and(|lowest| self.knows_secret.proves(&lowest, SECRET, &bound));
         if knows { Ok(()) } else { Err(DealError::Secret) }
     }
 
@@ -206,7 +207,7 @@ impl Deal {
         if threshold == 0 || sizes != (usize::from(threshold), members) {
             return Err(DealError::Size);
         }
-        self.points().map(|_| ()).ok_or(DealError::Commitment)
+        if self.points().is_some() { Ok(()) } else { Err(DealError::Commitment) }
     }
 
     /// Decrypts and verifies the share of `receiver`, whose sealing secret is `secret`. On failure,

@@ -323,7 +323,8 @@ impl Generation {
         };
         let member = self.member(*author).expect("a verified record is by a member");
         let mut held = BTreeSet::new();
-        for complaint in complaints.iter().filter(|it| !self.excluded.contains(&it.dealer)) {
+        let is_new = |complaint: &&Complaint| !self.excluded.contains(&complaint.dealer);
+        for complaint in complaints.iter().filter(is_new) {
             let dealer = complaint.dealer;
             if !self.deals.contains_key(&dealer) {
                 return Err(InclusionError::NoSuchDeal(dealer));

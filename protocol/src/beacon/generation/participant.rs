@@ -212,7 +212,7 @@ fn needed(generation: &Generation) -> impl Iterator<Item = (u32, ValidatorIndex)
     let of_made = made(generation)
         .flat_map(|(version, dealers)| dealers.iter().map(move |dealer| (version, *dealer)));
     let attesting = matches!(generation.stage, Stage::Attesting { .. });
-    let dealt = generation.qualified().filter(move |_| attesting);
+    let dealt = attesting.then(|| generation.qualified()).into_iter().flatten();
     of_made.chain(dealt.map(|dealer| (generation.version, dealer)))
 }
 

@@ -126,7 +126,8 @@ impl SignedRecord {
 
     /// Like [`id`](Self::id), with a simulation's hooks.
     pub(crate) fn id_by(&self, hooks: &Hooks) -> Hash {
-        hooks.once(self, |it| Hint { bytes: it.size(), ..Hint::of(&it.signature.0) }, Self::id)
+        let hint = |record: &Self| Hint { bytes: record.size(), ..Hint::of(&record.signature.0) };
+        hooks.once(self, hint, Self::id)
     }
 
     /// Its size in a block, in bytes, without framing.

@@ -47,6 +47,7 @@ impl Generation {
             return;
         };
         let last = match ends_at {
+            // Only its low bits are stored. It is the next height that ends in them.
             Some(_) => Height(height.0 + (until.0.wrapping_sub(height.0) & HEIGHT_MASK)),
             None => *until,
         };
@@ -54,6 +55,7 @@ impl Generation {
             // A block's time is that of its parent's votes, which may be long before its records.
             // The timer therefore starts only in the next block.
             _ if has_record || height >= last => last,
+            // With this height as the deadline, `advance` ends the stage in this block.
             Some(end) if time >= end => height,
             Some(end) => pack(end, last),
             None => pack(time.plus_millis(STAGE_TIMEOUT_MS), last),
