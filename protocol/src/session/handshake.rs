@@ -119,7 +119,7 @@ impl LocalIdentity {
         }
         let parameters = PROTOCOL.parse().expect("a Noise protocol name");
         let prologue = [b"bitcraps/session/".as_slice(), &VERSION.to_le_bytes()].concat();
-        let builder = Builder::with_resolver(parameters, Box::new(Injected(rng)))
+        let builder = Builder::with_resolver(parameters, Box::new(SeededResolver(rng)))
             .prologue(&prologue)
             .and_then(|builder| builder.local_private_key(&*self.static_key))
             .expect("each is set once");
@@ -262,6 +262,7 @@ impl Handshake {
         if !credentials.address.is_worth(self.work_bits) {
             return Err(Fault::TooLittleWork);
         }
+        // A simulation's plaintext handshake has no static key to bind.
         let Some(key) = self.channel.remote_static() else { return Ok(credentials.address) };
         credentials
             .address
@@ -300,9 +301,9 @@ impl fmt::Debug for Handshake {
 }
 
 /// Snow's own cryptography with injected randomness, which it needs once per handshake.
-struct Injected(Rng);
+struct SeededResolver(Rng);
 
-impl CryptoResolver for Injected {
+impl CryptoResolver for SeededResolver {
     fn resolve_rng(&self) -> Option<Box<dyn Random>> {
         Some(Box::new(Source(self.0.clone())))
     }
