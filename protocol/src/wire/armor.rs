@@ -13,11 +13,11 @@ use super::{Hash, decode};
 
 const CHECKSUM_BYTES: usize = 4;
 /// The maximum number of base32 digits decoded; far more than any valid string has.
-const MOST_DIGITS: usize = 16 * 1024;
+const MAX_DIGITS: usize = 16 * 1024;
 /// The maximum number of whitespace positions tried as the end of the string.
-const MOST_BREAKS: usize = 64;
+const MAX_BREAKS: usize = 64;
 /// The maximum number of redirect URLs around a link, each of which percent-encodes it again.
-const MOST_ENCODINGS: usize = 3;
+const MAX_ENCODINGS: usize = 3;
 
 /// An error from decoding an armored string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -67,14 +67,14 @@ pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, ArmorError> 
 /// Decodes the digits at the start of `text`.
 fn decoded(prefix: &'static str, text: &str) -> Result<Vec<u8>, ArmorError> {
     let (digits, breaks) = leading_digits(text);
-    if digits.len() > MOST_DIGITS {
+    if digits.len() > MAX_DIGITS {
         return Err(ArmorError::Characters);
     }
-    let whole = unsealed(prefix, &digits);
+    let whole = decode_digits(prefix, &digits);
     // Text after a space or line break may belong to the surrounding message.
-    let parts = breaks.iter().rev().filter(|end| **end < digits.len()).take(MOST_BREAKS);
+    let parts = breaks.iter().rev().filter(|end| **end < digits.len()).take(MAX_BREAKS);
     whole.or_else(|error| {
-        parts.into_iter().find_map(|end| unsealed(prefix, &digits[..*end]).ok()).ok_or(error)
+        parts.into_iter().find_map(|end| decode_digits(prefix, &digits[..*end]).ok()).ok_or(error)
     })
 }
 
@@ -93,20 +93,21 @@ pub fn read_armored<T: Serialize + DeserializeOwned>(
     let (mut digits, _) = leading_digits(after_prefix(prefix, &unescaped(text))?);
     let characters = prefix.len() + digits.len();
     let whole_bytes = digits.len() * 5 / 8;
+    // Base32 decodes groups of eight digits, so a truncated one is padded with zeros.
     digits.resize(digits.len().next_multiple_of(8), b'A');
     let Ok(mut bytes) = BASE32_NOPAD.decode(&digits) else { return Err(error) };
     bytes.truncate(whole_bytes.min(limit + CHECKSUM_BYTES));
-    let is_cut = missing::<T>(&bytes).is_none_or(|rest| rest < CHECKSUM_BYTES);
+    let is_cut = trailing_bytes::<T>(&bytes).is_none_or(|rest| rest < CHECKSUM_BYTES);
     Err(if is_cut { ArmorError::Incomplete { characters } } else { error })
 }
 
 /// Whether `bytes` are a truncated encoding of a value.
 pub fn is_cut_short<T: DeserializeOwned>(bytes: &[u8]) -> bool {
-    missing::<T>(bytes).is_none()
+    trailing_bytes::<T>(bytes).is_none()
 }
 
 /// The number of bytes after a value; `None` if the value itself is incomplete.
-fn missing<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
+fn trailing_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
     match postcard::take_from_bytes::<T>(bytes) {
         Ok((_, rest)) => Some(rest.len()),
         Err(postcard::Error::DeserializeUnexpectedEnd) => None,
@@ -117,7 +118,7 @@ fn missing<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
 /// Undoes percent-encoding.
 fn unescaped(text: &str) -> String {
     let mut bytes = text.as_bytes().to_vec();
-    for _ in 0..MOST_ENCODINGS {
+    for _ in 0..MAX_ENCODINGS {
         let (mut rest, mut plain) = (&bytes[..], Vec::with_capacity(bytes.len()));
         while let [first, tail @ ..] = rest {
             let digit = |at: usize| char::from(*tail.get(at)?).to_digit(16);
@@ -176,7 +177,7 @@ const fn is_ignored(symbol: char) -> bool {
 }
 
 /// Decodes digits and checks their checksum.
-fn unsealed(prefix: &'static str, digits: &[u8]) -> Result<Vec<u8>, ArmorError> {
+fn decode_digits(prefix: &'static str, digits: &[u8]) -> Result<Vec<u8>, ArmorError> {
     let mut bytes = BASE32_NOPAD.decode(digits).map_err(|_| ArmorError::Characters)?;
     let content = bytes.len().checked_sub(CHECKSUM_BYTES).ok_or(ArmorError::Checksum)?;
     if bytes[content..] != checksum(prefix, &bytes[..content]) {

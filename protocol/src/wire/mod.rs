@@ -109,6 +109,7 @@ pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Deco
 /// Decodes the canonical encoding of a byte string without copying or reading its content.
 pub(crate) fn decode_slice(bytes: &[u8]) -> Option<&[u8]> {
     let (length, content) = postcard::take_from_bytes::<u32>(bytes).ok()?;
+    // A varint of several bytes that ends in 0 has a shorter encoding.
     let is_overlong = matches!(bytes[..bytes.len() - content.len()], [_, .., 0]);
     (length as usize == content.len() && !is_overlong).then_some(content)
 }

@@ -35,7 +35,7 @@ impl LinkSignal {
 
     pub(crate) fn of_ids(ids: ZeroIds) -> Option<Self> {
         let all = [Self::Acknowledgement, Self::LargeFollows, Self::ReadsBatches];
-        all.into_iter().find(|it| it.ids() == ids)
+        all.into_iter().find(|signal| signal.ids() == ids)
     }
 }
 
@@ -77,7 +77,7 @@ impl Probe {
 
     pub(crate) fn of_block(block: Hash) -> Option<Self> {
         let all = [Self::Slices, Self::Subscriptions, Self::Directory, Self::Capabilities];
-        all.into_iter().find(|it| it.block() == block)
+        all.into_iter().find(|probe| probe.block() == block)
     }
 }
 
