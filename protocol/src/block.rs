@@ -199,7 +199,7 @@ impl Closing {
 
 impl Header {
     /// Maximum encoded size: eight hashes, five varints of up to ten bytes, and a flag.
-    const MOST_BYTES: usize = 8 * 32 + 5 * 10 + 1;
+    const MAX_BYTES: usize = 8 * 32 + 5 * 10 + 1;
 
     /// Returns the encoded header, which its [hash](Self::hash) covers.
     pub fn encode(&self) -> Vec<u8> {
@@ -212,7 +212,7 @@ impl Header {
     ///
     /// If the bytes are not the canonical encoding of a header.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        decode(bytes, Self::MOST_BYTES)
+        decode(bytes, Self::MAX_BYTES)
     }
 
     /// Computes [`Header::body`] for an encoded body.
@@ -250,7 +250,7 @@ mod tests {
         for header in [longest(), short] {
             assert_eq!(Header::decode(&header.encode()), Ok(header));
         }
-        assert_eq!(longest().encode().len(), Header::MOST_BYTES);
+        assert_eq!(longest().encode().len(), Header::MAX_BYTES);
     }
 
     #[test]

@@ -163,7 +163,8 @@ impl PeerId {
 
     /// Fails for a key of small order.
     fn decompress(&self) -> Result<VerifyingKey, SignatureError> {
-        VerifyingKey::from_bytes(&self.0).ok().filter(|key| !key.is_weak()).ok_or(SignatureError)
+        let key = VerifyingKey::from_bytes(&self.0).map_err(|_| SignatureError)?;
+        if key.is_weak() { Err(SignatureError) } else { Ok(key) }
     }
 
     /// The first eight hexadecimal digits, for display.
@@ -281,8 +282,9 @@ impl KeyCache {
         verify_strict(&key, &signed, signature)?;
         if self.0.len() >= Self::KEYS {
             // Keys are uniformly distributed, so evicting the next one is random eviction.
-            let victim = self.0.range(peer..).chain(&self.0).next().map(|(victim, _)| *victim);
-            victim.and_then(|victim| self.0.remove(&victim));
+            if let Some((&victim, _)) = self.0.range(peer..).chain(&self.0).next() {
+                self.0.remove(&victim);
+            }
         }
         self.0.insert(*peer, key);
         Ok(())
@@ -507,8 +509,9 @@ impl fmt::Debug for Signature {
 
 impl Serialize for Signature {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Serde implements its traits only for arrays of up to 32 elements.
         let (first, second) = self.0.split_at(32);
-        (first_half(first), first_half(second)).serialize(serializer)
+        (half(first), half(second)).serialize(serializer)
     }
 }
 
@@ -522,7 +525,7 @@ impl<'de> Deserialize<'de> for Signature {
     }
 }
 
-fn first_half(bytes: &[u8]) -> [u8; 32] {
+fn half(bytes: &[u8]) -> [u8; 32] {
     bytes.try_into().expect("half a signature is 32 bytes")
 }
 

@@ -91,17 +91,19 @@ impl<T> LinkMap<T> {
     }
 
     fn position(&self, link: LinkId) -> Result<usize, usize> {
-        let likely = self.index.get(slot(link, self.index.len())).map_or(0, |it| usize::from(*it));
-        if self.entries.get(likely).is_some_and(|(it, _)| *it == link) {
+        let indexed = self.index.get(slot(link, self.index.len()));
+        let likely = indexed.map_or(0, |position| usize::from(*position));
+        if self.entries.get(likely).is_some_and(|(key, _)| *key == link) {
             return Ok(likely);
         }
-        self.entries.binary_search_by_key(&link, |(it, _)| *it)
+        self.entries.binary_search_by_key(&link, |(key, _)| *key)
     }
 
     /// Updates the index for the entries from `first` on, which have moved.
     fn reindex(&mut self, mut first: usize) {
         if self.index.len() < SLOTS_PER_ENTRY * self.len() {
             self.index.resize(SLOTS_PER_ENTRY * self.len().next_power_of_two(), 0);
+            // Every link has another slot in the larger index.
             first = 0;
         }
         let slots = self.index.len();

@@ -113,7 +113,8 @@ impl<P: Point, const WIDTH: usize> Table<P, WIDTH> {
         let mut carry = 0;
         for (index, digit) in digits.iter_mut().enumerate().take(Self::DIGITS) {
             let bit = index * WIDTH;
-            let window = u32::from_le_bytes([0, 1, 2, 3].map(|it| byte(bit / 8 + it))) >> (bit % 8);
+            let window =
+                u32::from_le_bytes([0, 1, 2, 3].map(|offset| byte(bit / 8 + offset))) >> (bit % 8);
             let value = (window % (1 << WIDTH)) as i16 + carry;
             carry = i16::from(value > Self::COLUMNS as i16);
             *digit = value - (carry << WIDTH);
@@ -193,7 +194,11 @@ impl<P: Point> KnownKeys<P> {
         index: usize,
         key: impl FnOnce() -> Option<P>,
     ) -> Option<&KnownKey<P>> {
-        let slots = self.0.as_ref().filter(|_| ENABLED)?;
+        // There would be no slots anyway, but the constant lets the compiler omit the tables' code.
+        if !ENABLED {
+            return None;
+        }
+        let slots = self.0.as_ref()?;
         let slot = slots.get(index)?;
         let uses = slot.uses.load(Ordering::Relaxed);
         if uses < PLAIN_USES {
