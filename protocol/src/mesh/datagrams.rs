@@ -275,20 +275,20 @@ impl Datagrams {
             return;
         }
         let mut sample = None;
-        for it in &mut self.under_way {
-            let behind = it.number.wrapping_sub(all);
+        for datagram in &mut self.under_way {
+            let behind = datagram.number.wrapping_sub(all);
             let before = behind > u16::MAX / 2;
             let has_come = before || (1..=16).contains(&behind) && bits >> (behind - 1) & 1 == 1;
-            if has_come && !it.has_come {
-                it.has_come = true;
+            if has_come && !datagram.has_come {
+                datagram.has_come = true;
                 self.arrivals += 1;
                 // Karn's algorithm: no RTT sample from a retransmission, as either copy may have
                 // arrived.
-                if it.times == 1
-                    && let Some(left) = it.left
+                if datagram.times == 1
+                    && let Some(left) = datagram.left
                 {
                     sample = Some(now.since(left));
-                    self.latest = self.latest.max(it.order);
+                    self.latest = self.latest.max(datagram.order);
                 } else if self.round_trip.is_none() {
                     // The timeout may be shorter than the round trip. Unless it grows, every
                     // datagram is retransmitted and no sample is ever taken.

@@ -229,7 +229,7 @@ impl Execution<'_> {
 
     pub(super) fn admit_player(&mut self, host: PeerId, player: PeerId) -> Result<(), Rejection> {
         let game = self.game(host)?;
-        let invitation = game.invitation.as_ref().filter(|it| it.waiting.contains(&player));
+        let invitation = game.invitation.as_ref().filter(|link| link.waiting.contains(&player));
         invitation.ok_or(GameRejection::NoRequest)?.expect_place()?;
         game.expect_room_for(&player)?;
         self.take_place(host, player);

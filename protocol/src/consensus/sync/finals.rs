@@ -210,9 +210,12 @@ impl Consensus {
         // An end is newer than every final block of its epoch, and only newer blocks are verified.
         let is_newer = end.block.header.view > self.tree.root().view;
         let (hash, closing) = (end.block.hash(), end.as_end());
-        let Some(closing) = closing.filter(|_| is_newer && self.take_decided(end)) else {
+        let Some(closing) = closing else {
             return self.reject_response(link);
         };
+        if !is_newer || !self.take_decided(end) {
+            return self.reject_response(link);
+        }
         if from > closing.height && self.tree.path(&hash).is_err() {
             return self.restart_block_sync(link);
         }
