@@ -50,6 +50,7 @@ impl FirstStakes {
         tournament: &Tournament,
         scene: &Scene,
         table: &Table,
+        may_program_bet: bool,
     ) -> Option<Action> {
         if table.is_paused {
             self.yielded_ms = None;
@@ -60,8 +61,7 @@ impl FirstStakes {
         let window_ms = table.rules.window_ms;
         let may_add = self.added_ms < MAX_ADDED_MS && window_ms >= MIN_WINDOW_MS;
         // The pause refuses bets. Programs for 0.7.0, which had no fair terms, do not expect that.
-        let may_pause =
-            self.yielded_ms.is_none() && (tournament.is_fair || !has_betting_program(scene, table));
+        let may_pause = self.yielded_ms.is_none() && (tournament.is_fair || !may_program_bet);
         if !may_add || !may_pause || !has_reader(tournament, scene, table) {
             self.clock = None;
             return None;
@@ -84,14 +84,6 @@ impl FirstStakes {
         let (block_ms, seen_ms) = *self.clock.get_or_insert((scene.block_ms, scene.now_ms));
         scene.now_ms.max(block_ms.saturating_add(scene.now_ms.saturating_sub(seen_ms)))
     }
-}
-
-/// Whether a program, other than the host's bots, may still place a bet for this roll.
-fn has_betting_program(scene: &Scene, table: &Table) -> bool {
-    table.seats.iter().any(|(key, seat)| {
-        let is_program = seat.is_page != Some(true) && !scene.bots.contains(key);
-        is_program && !scene.offline.contains(key) && !seat.is_ready && !seat.is_leaving
-    })
 }
 
 /// Whether a connected page has yet to bet its first stake, and has not chosen to skip it.

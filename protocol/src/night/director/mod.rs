@@ -501,12 +501,16 @@ impl Director {
     }
 
     fn follow_first_stakes(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
+        let may_program_bet = table.seats.iter().any(|(key, seat)| {
+            let may_bet = !seat.is_ready && !seat.is_leaving && !scene.offline.contains(key);
+            may_bet && self.is_program(key, seat)
+        });
         let Tonight { first_stakes, hold, contest, results, .. } = &mut self.tonight;
         let tournament = results.tournament.as_ref()?;
         if !table.is_paused && (hold.is_some() || contest.lobby == Lobby::Waiting) {
             first_stakes.yield_pause(scene.now_ms);
         }
-        first_stakes.follow(tournament, scene, table)
+        first_stakes.follow(tournament, scene, table, may_program_bet)
     }
 
     fn follow_goal(&mut self, table: &Table) -> Option<Action> {

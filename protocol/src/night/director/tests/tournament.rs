@@ -206,6 +206,14 @@ fn only_fair_terms_pause_the_table_for_a_reader_while_a_program_may_bet() {
 }
 
 #[test]
+fn page_that_reloads_does_not_cost_a_reader_the_restart() {
+    let mut night = anna_reads();
+    night.tick();
+    night.seat("ben").is_page = None;
+    assert_eq!(night.wait(15_000), [Action::RestartBetting]);
+}
+
+#[test]
 fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays() {
     for (input, expected) in [(Input::Tick, &[Action::Resume][..]), (Input::HostPaused, &[])] {
         let mut night = anna_reads();
