@@ -6,23 +6,27 @@
 //! messages and exit codes. [`sys`] has what differs between Unix and Windows.
 
 mod args;
+mod bot;
+mod commands;
 mod dev;
 mod events;
 mod exit;
 mod freshness;
-mod host;
+mod game;
 mod manual;
-mod network;
-mod operate;
+mod measure;
+mod night;
+mod node;
 mod outcome;
 mod output;
-mod play;
 mod replay;
+mod restore;
 mod screen;
 mod session;
 mod shell;
 mod suspended;
 mod sys;
+mod which_table;
 
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
@@ -36,13 +40,16 @@ use bitcraps_tokio::runtime::RunError;
 
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
-use self::host::{advice, game, invite, standings, table};
-use self::network::{change, export_page, nearby};
-use self::operate::{
-    audit, backup, bugreport, configuration, doctor, health, key, node, status, store,
+use self::commands::account::{self, cancel, history, receipt};
+use self::commands::hosting::{self, invite, standings, table};
+use self::commands::network::{self, change, export_page, nearby};
+use self::commands::operate::{
+    audit, backup, bugreport, configuration, doctor, health, key, status, store,
 };
+use self::commands::play::{self, chat, hand, odds};
+use self::commands::start::host;
 use self::output::{Output, aside};
-use self::play::{account, cancel, chat, hand, history, odds, receipt, which_table};
+use self::restore::{advice, archive};
 use self::session::Session;
 
 /// The default log level of `dev` and `host`, which report on their nodes themselves.
@@ -245,17 +252,17 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
         Command::Table(command) => table::run(&session, command).await,
         Command::Screen(arguments) => screen::run(session, arguments).await,
         Command::Play(command) => play::run(&session, command).await,
-        Command::Rebuy(arguments) => game::rebuy(&session, arguments).await,
+        Command::Rebuy(arguments) => hosting::game::rebuy(&session, arguments).await,
         Command::Break(arguments) => game::plan::take_break(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
-        Command::Game(GameCommand::Tool(command)) => game::run(&session, command).await,
+        Command::Game(GameCommand::Tool(command)) => hosting::game::run(&session, command).await,
         Command::Game(GameCommand::Restore(arguments)) => {
-            host::rescue::run(&config, arguments, output).await
+            hosting::game::restore::run(&config, arguments, output).await
         }
         Command::Game(GameCommand::Export { file, encrypt }) => {
-            host::moving::export(&config, &file, encrypt, output)
+            archive::export(&config, &file, encrypt, output)
         }
-        Command::Game(GameCommand::Import { file }) => host::moving::import(&config, &file, output),
+        Command::Game(GameCommand::Import { file }) => archive::import(&config, &file, output),
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),

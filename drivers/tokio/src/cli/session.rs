@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::args::{Change, Round};
 use super::exit::{Interrupted, cause};
-use super::host::game::plan::LOBBY;
+use super::game::plan::LOBBY;
 use super::outcome::{explain, print_doubt, send, wait_until_final};
 use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};

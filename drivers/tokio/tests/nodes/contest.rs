@@ -1,5 +1,5 @@
 //! A night with a goal, breaks and a rematch, with real processes. The decisions themselves are
-//! tested without a node, in `src/cli/host/director`.
+//! tested without a node, in `src/cli/night/director`.
 
 use std::net::SocketAddr;
 use std::path::Path;

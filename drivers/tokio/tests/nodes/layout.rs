@@ -50,7 +50,16 @@ fn manual_has_the_table() {
 /// Finds the files that are written too rarely for the test with real nodes.
 #[test]
 fn table_has_every_file_that_a_constant_names() {
-    let crates = ["store/src", "host/src", "tokio-node/src", "tokio/src/cli/host"];
+    let crates = [
+        "store/src",
+        "host/src",
+        "tokio-node/src",
+        "tokio/src/cli/commands/hosting",
+        "tokio/src/cli/commands/start",
+        "tokio/src/cli/game",
+        "tokio/src/cli/night",
+        "tokio/src/cli/restore",
+    ];
     let sources = docs::files("rs")
         .filter(|(path, _)| path.ancestors().any(|it| crates.iter().any(|own| it.ends_with(own))));
     let mut found = Vec::new();

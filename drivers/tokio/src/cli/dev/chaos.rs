@@ -20,18 +20,18 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::bot::Bot;
 use super::cluster::Cluster;
 use super::faults::{Injector, describe, random_delay};
-use super::humans::Humans;
-use super::measure::Shared;
 use super::play::{
     Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
 };
 use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
+use crate::cli::bot::Bot;
+use crate::cli::bot::humans::Humans;
+use crate::cli::commands::network::entropy;
 use crate::cli::exit::sentence;
-use crate::cli::network::entropy;
+use crate::cli::measure::Shared;
 use crate::cli::output::{Output, aside};
 
 const MAX_FAULT_DELAY: Duration = Duration::from_millis(400);

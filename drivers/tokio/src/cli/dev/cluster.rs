@@ -22,11 +22,11 @@ use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
 use super::clients::initial_chips;
-use super::measure::Shared;
 use super::members::{Launch, Member};
 use crate::cli::args::{Dev, Fault};
+use crate::cli::commands::network::{entropy, now};
 use crate::cli::exit::{Usage, sentence};
-use crate::cli::network::{entropy, now};
+use crate::cli::measure::Shared;
 use crate::cli::output::{aside, file};
 
 /// The file name of the genesis copy, for verifying receipts.

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::play::POLL_INTERVAL;
 use crate::cli::exit::Stopped;
-use crate::cli::operate::stop_wait::SUPERVISOR_TIMEOUT;
+use crate::cli::node::stop_wait::SUPERVISOR_TIMEOUT;
 use crate::cli::sys;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);

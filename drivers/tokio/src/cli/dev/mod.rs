@@ -1,13 +1,10 @@
 //! `dev`: a local test network. Real nodes with their own data directories connect over TCP, bots
 //! play through their APIs, and all nodes are compared at the end.
 
-mod bot;
 mod chaos;
 mod clients;
 mod cluster;
 mod faults;
-mod humans;
-mod measure;
 mod members;
 mod play;
 mod power;
@@ -25,16 +22,16 @@ use bitcraps_tokio::api_client::Client;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use self::bot::Bot;
 use self::cluster::Cluster;
-pub(crate) use self::humans::{Humans, Wait};
-use self::measure::Shared;
 use self::play::{Game, ROLL_DELAY};
+use super::args::{Dev, Fault};
+use super::bot::Bot;
+use super::bot::humans::Humans;
+use super::commands::network::entropy;
+use super::exit::Usage;
+use super::measure::Shared;
+use super::output::{self, Output};
 use super::sys::Signals;
-use crate::cli::args::{Dev, Fault};
-use crate::cli::exit::Usage;
-use crate::cli::network::entropy;
-use crate::cli::output::{self, Output};
 
 /// The delay after the first signal before a second one forces an exit.
 const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);

@@ -19,21 +19,21 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::bot::{Bot, find_table};
 use super::bot_name;
 use super::cluster::Cluster;
-use super::humans::{Humans, Wait};
-use super::measure::{Shared, binary_bytes, is_debug_build};
 use super::report::{Figures, Report};
 use super::screen::Screen;
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
+use crate::cli::bot::humans::{Humans, Wait};
+use crate::cli::bot::{Bot, find_table};
+use crate::cli::commands::account::receipt::{file_name, save};
+use crate::cli::commands::network::entropy;
 use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
-use crate::cli::network::entropy;
+use crate::cli::measure::{Shared, binary_bytes, is_debug_build};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, aside, grouped, words};
-use crate::cli::play::receipt::{file_name, save};
 use crate::cli::shell::{open_in_browser, start};
 use crate::cli::sys::resident_bytes;
 

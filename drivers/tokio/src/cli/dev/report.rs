@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::measure::{Figure, is_debug_build};
 use super::volume::BytesPerBlock;
+use crate::cli::measure::{Figure, is_debug_build};
 use crate::cli::output::grouped;
 use crate::cli::output::words::{INSECURE, short};
 

@@ -3,9 +3,9 @@
 use serde::Serialize;
 
 use super::faults::Counts;
-use super::measure::Figure;
 use super::report::{equal_states, figure, table, yes};
 use crate::cli::args::Dev;
+use crate::cli::measure::Figure;
 use crate::cli::output::{grouped, quantity};
 
 /// The summary of a run with faults.

@@ -5,7 +5,7 @@ use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;
 
 use super::cluster::Cluster;
-use crate::cli::operate::metrics;
+use crate::cli::node::metrics;
 
 /// Totals over all validators at one point in time.
 #[derive(Clone, Copy, Debug, Default)]

@@ -6,7 +6,7 @@ use jiff::{Timestamp, ZonedDateTime};
 
 use super::grouped;
 use super::labels::Labels;
-use crate::cli::host::advice;
+use crate::cli::restore::advice;
 
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";

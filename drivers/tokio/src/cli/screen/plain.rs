@@ -17,11 +17,11 @@ use super::night;
 use super::night::autoplay::Autoplay;
 use super::pick::Task;
 use crate::cli::args::{Change, Cli, Command, reworded};
+use crate::cli::commands::hosting::table::watch;
+use crate::cli::commands::{account, play};
 use crate::cli::exit::{Usage, cause, sentence};
-use crate::cli::host::table::watch;
 use crate::cli::outcome::{print_doubt, send, wait_until_final};
 use crate::cli::output::{aside, seat, words};
-use crate::cli::play;
 use crate::cli::session::Session;
 
 const LINE_BYTES: usize = 64 << 10;
@@ -181,7 +181,7 @@ async fn act(
         "stake" => night::plain::stake(session, table, rest, autoplay).await?,
         "name" if !rest.is_empty() => {
             let change = Change { no_wait: false, idempotency_key: None };
-            play::account::name(session, Some(rest.trim().into()), change).await?;
+            account::name(session, Some(rest.trim().into()), change).await?;
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
         _ if night::plain::is_command(command) => night::plain::act(session, table, line).await?,

@@ -28,12 +28,12 @@ pub(super) use self::workload::initial_chips;
 use self::workload::{Node, Workload};
 use super::cluster::Cluster;
 use super::faults::{Counts, Injector};
-use super::measure::Shared;
 use super::members::Member;
 use super::play::{POLL_INTERVAL, STALL_TIMEOUT};
 use super::report::table;
 use crate::cli::args::Dev;
 use crate::cli::exit::sentence;
+use crate::cli::measure::Shared;
 use crate::cli::output::{Output, aside, file, grouped};
 
 /// The number of accounts that clients pay and read. A linearizability checker takes each alone.

@@ -8,15 +8,15 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::super::draw::hints;
-use super::super::model::{Game, Screen};
-use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
 use super::{NO_GAME, Page, Row, Wish, text};
-use crate::cli::host::game::condition::{Condition, describe_hold};
-use crate::cli::host::game::text::wants_rebuy;
-use crate::cli::host::game::{plan, scores};
-use crate::cli::host::standings::{self, Period};
+use crate::cli::commands::hosting::standings::{self, Period};
+use crate::cli::game::condition::{Condition, describe_hold};
+use crate::cli::game::text::wants_rebuy;
+use crate::cli::game::{plan, scores};
 use crate::cli::output::{grouped, plain};
+use crate::cli::screen::draw::hints;
+use crate::cli::screen::model::{Game, Screen};
+use crate::cli::screen::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
 
 /// The width of the column of players in the owner's list.
 const NAME_WIDTH: u16 = 44;

@@ -9,7 +9,7 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::cli::host::game::tournament;
+use crate::cli::game::tournament;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The additional interval per member on a light node, which needs two proofs for each.

@@ -23,9 +23,9 @@ use self::autoplay::Autoplay;
 use self::position::Position;
 use self::stake::KeyGuard;
 use super::model::{Game, Mode, Request, Screen};
-use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
-use crate::cli::host::game::{honours, plan, tournament};
-use crate::cli::host::standings::{self, Period};
+use crate::cli::commands::hosting::standings::{self, Period};
+use crate::cli::game::text::{bought_in, news, wants_rebuy};
+use crate::cli::game::{honours, plan, tournament};
 use crate::cli::output::quantity;
 use crate::cli::output::seat::who;
 

@@ -10,20 +10,20 @@ use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
 use tokio::time::sleep;
 
-use super::super::{feed as table_feed, model};
 use super::autoplay::Autoplay;
 use super::feed::{Feed, Update};
 use super::position::Position;
 use super::text;
 use crate::cli::args::game::{Game, GameCommand, join_name};
 use crate::cli::args::{Change, Cli, Command, reworded};
+use crate::cli::commands::hosting::{self, standings};
 use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
-use crate::cli::host::game::condition::Condition;
-use crate::cli::host::game::text::news;
-use crate::cli::host::game::{honours, scores, tournament};
-use crate::cli::host::{game, standings};
+use crate::cli::game::condition::Condition;
+use crate::cli::game::text::news;
+use crate::cli::game::{self, honours, scores, tournament};
 use crate::cli::output::{aside, grouped, seat};
+use crate::cli::screen::{feed as table_feed, model};
 use crate::cli::session::Session;
 
 const SCORES_POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -245,7 +245,7 @@ pub(in crate::cli::screen) async fn act(
         }
         Command::Rebuy(mut arguments) => {
             arguments.game.host.get_or_insert(owner().await?);
-            game::rebuy(session, arguments).await
+            hosting::game::rebuy(session, arguments).await
         }
         Command::Break(mut arguments) => {
             arguments.game.host.get_or_insert(owner().await?);
@@ -258,7 +258,7 @@ pub(in crate::cli::screen) async fn act(
             if let Game::Show(chosen) = &mut command {
                 chosen.host.get_or_insert(owner().await?);
             }
-            game::run(session, command).await
+            hosting::game::run(session, command).await
         }
         Command::Game(_) => Err(Usage("stop the node, and run that in a shell".into()).into()),
         _ => unreachable!("`parse` starts every line with one of these commands"),

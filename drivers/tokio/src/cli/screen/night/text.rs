@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use bitcraps_host::api::{GameView, PlayerView, RankView};
 
-use crate::cli::host::game::scores;
+use crate::cli::game::scores;
 use crate::cli::output::labels::has_name;
 use crate::cli::output::seat::capital;
 use crate::cli::output::{grouped, signed};

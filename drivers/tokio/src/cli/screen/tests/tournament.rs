@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};
 use super::{ANNA, BERT, Fixture, Game, Request, Screen, press};
-use crate::cli::host::game::condition::Condition;
-use crate::cli::host::game::{plan, scores, tournament};
-use crate::cli::host::standings::{self, Period};
+use crate::cli::commands::hosting::standings::{self, Period};
+use crate::cli::game::condition::Condition;
+use crate::cli::game::{plan, scores, tournament};
 use crate::cli::screen::night::plain;
 
 /// A tournament of two come-outs per round, with the scores of Anna and Bert.

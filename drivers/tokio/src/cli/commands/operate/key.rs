@@ -1,0 +1,258 @@
+//! `key …`: the node's identity, its validator card, passphrase and recovery phrase.
+
+use std::io::{self, IsTerminal as _};
+
+use anyhow::{Context as _, bail};
+use bitcraps_host::Identity;
+use bitcraps_host::identity::{Cost, IdentityError, Passphrase, given_passphrase, read_passphrase};
+use bitcraps_host::lock::Lock;
+use bitcraps_host::rescue::ExistingKey;
+use bitcraps_host::saved_text::decoded;
+use bitcraps_host::user_file;
+use bitcraps_protocol::chain::ValidatorCard;
+use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_tokio::config::Settings;
+use bitcraps_tokio::data_dir::DataDir;
+use serde::Serialize;
+use zeroize::Zeroizing;
+
+use crate::cli::args::{Key, NewPassphrase};
+use crate::cli::exit::Usage;
+use crate::cli::output::{Output, aside};
+use crate::cli::restore::advice;
+
+const PHRASE_BYTES: u64 = 1024;
+
+#[derive(Serialize)]
+struct View {
+    address: String,
+    sealed: bool,
+}
+
+#[derive(Serialize)]
+struct PhraseView<'a> {
+    address: String,
+    phrase: &'a str,
+}
+
+#[derive(Serialize)]
+struct CardView {
+    card: String,
+    address: String,
+}
+
+pub(crate) fn run(config: &Settings, command: Key, output: Output) -> anyhow::Result<()> {
+    let data_dir = &DataDir::new(&config.data_dir.value);
+    let directory = data_dir.directory();
+    match command {
+        Key::Card => card(data_dir, output),
+        Key::Seal { new } => {
+            let _lock = Lock::take(directory)?;
+            if outside(data_dir)?.is_sealed {
+                return Err(Usage(
+                    "the identity already has a passphrase; change it with: bitcraps key passphrase"
+                        .into(),
+                )
+                .into());
+            }
+            let identity = load(data_dir, None)?;
+            store(data_dir, &identity, Some(&new_passphrase(&new, true)?), output)
+        }
+        Key::Unseal => {
+            let _lock = Lock::take(directory)?;
+            if !outside(data_dir)?.is_sealed {
+                return Err(Usage("the identity has no passphrase".into()).into());
+            }
+            let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
+            store(data_dir, &identity, None, output)?;
+            aside("the key is now protected only by file permissions");
+            Ok(())
+        }
+        Key::Passphrase { new } => {
+            let _lock = Lock::take(directory)?;
+            if !outside(data_dir)?.is_sealed {
+                return Err(Usage(
+                    "the identity has no passphrase yet; set one with: bitcraps key seal".into(),
+                )
+                .into());
+            }
+            let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
+            // The environment holds the old passphrase.
+            store(data_dir, &identity, Some(&new_passphrase(&new, false)?), output)
+        }
+        Key::Export => {
+            let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
+            aside(
+                "anyone who reads these words can use the key and spend its chips: write them on \
+                 paper, and keep them secret",
+            );
+            let phrase = identity.phrase();
+            let view = PhraseView { address: identity.address().to_string(), phrase: &phrase };
+            output.answer(&view, || phrase.to_string())
+        }
+        Key::Import { new, replace, set_aside } => {
+            let existing = match (replace, set_aside) {
+                (true, _) => ExistingKey::Replace,
+                (false, true) => ExistingKey::SetAside,
+                (false, false) => ExistingKey::Keep,
+            };
+            import(config, &new, existing, output)
+        }
+    }
+}
+
+fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
+    let (identity, created) = load_or_create(data_dir, passphrase(data_dir)?.as_ref())?;
+    if created {
+        aside(&format!("created an identity in {}", data_dir.directory().display()));
+    }
+    let card = ValidatorCard::new(&identity.keypair, identity.proof).to_string();
+    let view = CardView { card, address: identity.address().to_string() };
+    output.answer(&view, || view.card.clone())
+}
+
+fn import(
+    config: &Settings,
+    new: &NewPassphrase,
+    existing: ExistingKey,
+    output: Output,
+) -> anyhow::Result<()> {
+    let mut phrase = Zeroizing::new(String::with_capacity(PHRASE_BYTES as usize));
+    if io::stdin().is_terminal() {
+        aside("type the 24 words, then press Enter:");
+        // The words may span several lines; an empty line ends the input.
+        while phrase.split(char::is_whitespace).filter(|word| has_letters(word)).count() < 24 {
+            let read = io::stdin().read_line(&mut phrase)?;
+            if read == 0 || read == 1 && has_letters(&phrase) {
+                break;
+            }
+        }
+    } else {
+        let file = user_file::bytes_from(io::stdin(), PHRASE_BYTES as usize);
+        let file =
+            Zeroizing::new(file.map_err(|it| Usage(format!("cannot read the words: {it}")))?);
+        // Lossy, because the words are ASCII even if the notes around them are in a legacy encoding.
+        phrase.push_str(&String::from_utf8_lossy(&Zeroizing::new(decoded(&file))));
+    }
+    let passphrase = match (&new.new_passphrase_file, given_passphrase()?) {
+        (Some(file), _) => Some(read_passphrase(file)?),
+        (None, given) => given,
+    };
+    let bits = ProofOfWork::DEFAULT_BITS;
+    let (identity, moved) = advice::consult(config, |guide| {
+        guide.import_key(&phrase, bits, passphrase.as_ref(), existing)
+    })?;
+    if let Some(path) = moved {
+        aside(&format!(
+            "moved the game that nobody has joined, with its key, to {}",
+            path.display()
+        ));
+    }
+    if passphrase.is_none() {
+        aside("the identity has no passphrase; set one with: bitcraps key seal");
+    }
+    print_identity(&identity, passphrase.is_some(), output)?;
+    if let Some(notice) = advice::if_stopped(config) {
+        advice::warn(&notice.warnings);
+        aside(&notice.to_string());
+    }
+    Ok(())
+}
+
+fn has_letters(text: &str) -> bool {
+    text.contains(char::is_alphabetic)
+}
+
+/// Returns the passphrase of an encrypted identity, from the environment or a prompt. For an
+/// identity that does not exist yet, only the environment is used.
+pub(crate) fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
+    let given = unattended_passphrase(data_dir)?;
+    let is_sealed = Identity::outside(data_dir.directory())?.is_some_and(|it| it.is_sealed);
+    if given.is_some() || !is_sealed || !io::stdin().is_terminal() {
+        return Ok(given);
+    }
+    Ok(Some(parse_zeroizing(read("Passphrase: ")?)?))
+}
+
+/// Like [`passphrase`], but never prompts.
+pub(crate) fn unattended_passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
+    if Identity::outside(data_dir.directory())?.is_some_and(|outside| !outside.is_sealed) {
+        return Ok(None);
+    }
+    Ok(given_passphrase()?)
+}
+
+/// Reads a new passphrase from a file, the environment (if `environment`) or a double prompt.
+fn new_passphrase(new: &NewPassphrase, environment: bool) -> anyhow::Result<Passphrase> {
+    if let Some(file) = &new.new_passphrase_file {
+        return Ok(read_passphrase(file)?);
+    }
+    if environment && let Some(given) = given_passphrase()? {
+        return Ok(given);
+    }
+    if !io::stdin().is_terminal() {
+        bail!(Usage(
+            "cannot prompt for the new passphrase without a terminal; use \
+             --new-passphrase-file"
+                .into(),
+        ));
+    }
+    let first = read("New passphrase: ")?;
+    let second = read("Repeat passphrase: ")?;
+    if first != second {
+        return Err(Usage("the passphrases do not match; nothing was changed".into()).into());
+    }
+    Ok(parse_zeroizing(first)?)
+}
+
+fn read(prompt: &str) -> anyhow::Result<Zeroizing<String>> {
+    let typed = rpassword::prompt_password(prompt).context("cannot read the passphrase")?;
+    Ok(Zeroizing::new(typed))
+}
+
+fn parse_zeroizing(text: Zeroizing<String>) -> Result<Passphrase, Usage> {
+    Passphrase::new(text).map_err(|bad| Usage(bad.to_string()))
+}
+
+/// Loads or creates the identity, and returns whether it was created. Needs no network.
+pub(crate) fn load_or_create(
+    data_dir: &DataDir,
+    passphrase: Option<&Passphrase>,
+) -> Result<(Identity, bool), IdentityError> {
+    Identity::load_or_create(data_dir.directory(), ProofOfWork::DEFAULT_BITS, passphrase)
+}
+
+fn outside(data_dir: &DataDir) -> anyhow::Result<bitcraps_host::identity::Outside> {
+    Identity::outside(data_dir.directory())?.ok_or_else(|| no_identity(data_dir).into())
+}
+
+fn load(data_dir: &DataDir, passphrase: Option<&Passphrase>) -> anyhow::Result<Identity> {
+    Identity::load(data_dir.directory(), passphrase)?.ok_or_else(|| no_identity(data_dir).into())
+}
+
+fn no_identity(data_dir: &DataDir) -> Usage {
+    let directory = data_dir.directory().display();
+    Usage(format!("there is no identity in {directory}; create one with: bitcraps key card"))
+}
+
+fn store(
+    data_dir: &DataDir,
+    identity: &Identity,
+    passphrase: Option<&Passphrase>,
+    output: Output,
+) -> anyhow::Result<()> {
+    identity.store(data_dir.directory(), passphrase, Cost::RECOMMENDED)?;
+    if passphrase.is_some() {
+        aside(
+            "If you forget the passphrase, only the recovery phrase opens the key and its backups. \
+             Write it down now: bitcraps key export",
+        );
+    }
+    print_identity(identity, passphrase.is_some(), output)
+}
+
+fn print_identity(identity: &Identity, sealed: bool, output: Output) -> anyhow::Result<()> {
+    let view = View { address: identity.address().to_string(), sealed };
+    let how = if sealed { "encrypted with a passphrase" } else { "no passphrase" };
+    output.answer(&view, || format!("{}: {how}", view.address))
+}

@@ -1,0 +1,135 @@
+//! Frees a player's seat without barring them, which also passes the dice on.
+//!
+//! A table's owner has no such operation, so the player is removed and readmitted. Both are
+//! submitted before either is awaited: the node then completes them even if this command ends.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use bitcraps_host::api::{CauseCode, OperationRequest, TableView, TransactionView};
+use bitcraps_tokio::api_client::Client;
+use tokio::time::{Instant, sleep};
+
+use crate::cli::exit::refusal;
+use crate::cli::night::start::{RETRIES, execute, found};
+use crate::cli::outcome::wait_until_final;
+use crate::cli::output::aside;
+use crate::cli::output::labels::label;
+
+/// The time after which [`unseat`] stops waiting for a roll to end.
+const TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
+
+/// Passes the dice on from the shooter, who must be `expected` if that is given. Returns the last
+/// transaction, and a description of the result.
+pub(crate) async fn skip_shooter(
+    client: &Client,
+    table: u32,
+    expected: Option<&str>,
+) -> anyhow::Result<(TransactionView, String)> {
+    let view = client.table(table).await?;
+    let shooter = view
+        .shooter
+        .as_deref()
+        .ok_or_else(|| refusal(CauseCode::CANNOT_SKIP, "nobody has the dice"))?;
+    ensure!(
+        expected.is_none_or(|key| key == shooter),
+        refusal(CauseCode::CANNOT_SKIP, "the dice have already passed on")
+    );
+    ensure!(!view.rolling, refusal(CauseCode::ROLLING, ROLLING));
+    ensure!(
+        seated(&view).any(|key| key != shooter),
+        refusal(CauseCode::NOBODY_ELSE, "nobody else is seated to take the dice")
+    );
+    if shooter == client.status().await?.peer {
+        let pass = client.submit(OperationRequest::PassDice { table, round: view.round }, false);
+        let passed = wait_for(client, &pass.await?).await?;
+        return Ok((passed, "passed the dice on".to_owned()));
+    }
+    let readmitted = remove_and_readmit(client, table, shooter).await?;
+    ensure!(
+        client.table(table).await?.shooter != view.shooter,
+        refusal(CauseCode::ROLLING, ROLLING)
+    );
+    let done = format!(
+        "passed the dice on from {}; their seat is free and their removable bets are returned, \
+         and they can sit down again at once",
+        label(client, shooter).await
+    );
+    Ok((readmitted, done))
+}
+
+/// Unseats `player`, whose bets are returned or play out. A player whose seat is not free within
+/// [`TIMEOUT`] stays removed.
+pub(crate) async fn unseat(
+    client: &Client,
+    own: &str,
+    table: u32,
+    player: &str,
+) -> anyhow::Result<()> {
+    let deadline = Instant::now() + TIMEOUT;
+    let is_seated = async || {
+        let view = found(client.table(table).await)?;
+        anyhow::Ok(view.is_some_and(|view| seated(&view).any(|key| key == player)))
+    };
+    if player == own {
+        while is_seated().await? && Instant::now() < deadline {
+            // This is refused during a roll, and then repeated.
+            let _ = execute(client, OperationRequest::Stand { table }).await;
+            sleep(POLL_INTERVAL).await;
+        }
+        return Ok(());
+    }
+    if let Err(error) = remove_and_readmit(client, table, player).await
+        && found(client.table(table).await)?.is_some()
+    {
+        return Err(error);
+    }
+    if !is_seated().await? {
+        return Ok(());
+    }
+    // The dice were in the air. Trying again would let a player keep the seat by rolling on.
+    let player = player.to_owned();
+    execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
+    while is_seated().await? {
+        if Instant::now() >= deadline {
+            aside(&format!("warning: a player is removed; to undo that, type: readmit {player}"));
+            return Ok(());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    if found(client.table(table).await)?.is_some() {
+        execute(client, OperationRequest::Readmit { table, player }).await?;
+    }
+    Ok(())
+}
+
+/// Returns the keys of the players who have a seat and have not left.
+pub(crate) fn seated(view: &TableView) -> impl Iterator<Item = &str> {
+    view.seats.iter().filter(|seat| !seat.leaving).map(|seat| seat.player.as_str())
+}
+
+/// Has no effect if both operations fall into one roll, during which a table unseats nobody.
+pub(crate) async fn remove_and_readmit(
+    client: &Client,
+    table: u32,
+    player: &str,
+) -> anyhow::Result<TransactionView> {
+    let remove = OperationRequest::Remove { table, player: player.to_owned() };
+    let readmit = OperationRequest::Readmit { table, player: player.to_owned() };
+    let removal = client.submit(remove, false).await;
+    // This follows even an error, because a request that timed out may have been accepted.
+    let readmission = client.with_retries(RETRIES).submit(readmit, false).await;
+    let removal = removal?;
+    let advice =
+        || format!("the player may still be removed: run `bitcraps game readmit {player}`");
+    let readmitted = wait_for(client, &readmission.with_context(advice)?).await;
+    wait_for(client, &removal).await?;
+    readmitted.with_context(advice)
+}
+
+async fn wait_for(client: &Client, sent: &TransactionView) -> anyhow::Result<TransactionView> {
+    // The terminal table calls this too, so nothing may be printed.
+    Ok(wait_until_final(client, &sent.id, &|| {}).await?.transaction)
+}

@@ -1,0 +1,101 @@
+//! Tells a host how the game survives the loss of this computer.
+
+use std::time::Duration;
+
+use bitcraps_host::api::GameView;
+use bitcraps_host::api::night::counted;
+use bitcraps_host::backup::location;
+use bitcraps_host::rescue::is_game;
+use bitcraps_host::{Identity, host_options};
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::{Settings, Source};
+use bitcraps_tokio::data_dir::DataDir;
+
+use super::bots;
+use crate::cli::game::stored;
+use crate::cli::output::aside;
+use crate::cli::restore::advice;
+use crate::cli::shell;
+
+/// The option that keeps a target as recent as the game's local backups.
+const AS_OFTEN: [&str; 2] = ["--backup-every", "5m"];
+
+/// Tells the host how the configured target brings the game back, or records that none is wanted.
+pub(crate) fn note_target(config: &Settings) {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if config.is_backup_off() {
+        location::decline(&data_dir);
+    }
+    let Ok(Some(target)) = advice::open(config, None) else { return };
+    let place = target.place();
+    let mut every = interval(config.backup_every.value);
+    if config.backup_every.source == Source::Default {
+        every += &format!("; to lose less of a night, add {}", AS_OFTEN.join(" "));
+    }
+    aside(&format!(
+        "note: the game is backed up to {place} every {every}. Write down your recovery phrase \
+         (`bitcraps key export`) in case this disk is lost.\n{}",
+        advice::guide(&data_dir).after_loss(&place)
+    ));
+}
+
+fn interval(every: Duration) -> String {
+    match every.as_secs() {
+        3600 => "hour".into(),
+        60 => "minute".into(),
+        1 => "second".into(),
+        seconds if seconds.is_multiple_of(60) => counted(seconds / 60, "minute"),
+        seconds => counted(seconds, "second"),
+    }
+}
+
+/// Returns the warning for a `game` with guests whose host has neither chosen nor declined a target.
+pub(super) fn reminder(config: &Settings, game: &GameView) -> Option<String> {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if has_decided(config) || !has_guests(&data_dir, game) {
+        return None;
+    }
+    let mut words = host_options::stored(&data_dir);
+    words.extend(["--backup", "FOLDER"].map(String::from));
+    if !words.iter().any(|word| word == AS_OFTEN[0]) {
+        words.extend(AS_OFTEN.map(String::from));
+    }
+    Some(format!(
+        "this game is not backed up to another disk, and would be lost with this computer.\n\
+         Write down the recovery phrase: bitcraps key export\n\
+         Back up now, to a FOLDER on a USB stick or the like: bitcraps backup create --target FOLDER\n\
+         From now on, start with: {}\n\
+         To do without, and end this warning, start once with --backup off",
+        shell::host_command(words)
+    ))
+}
+
+/// Returns the [`reminder`] for `doctor`, which has the `client` of a node that is running.
+pub(crate) async fn diagnose(config: &Settings, client: Option<&Client>) -> Option<String> {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if !is_game(&data_dir) || has_decided(config) {
+        return None;
+    }
+    // Other checks report why the game cannot be read.
+    let own = Identity::outside(data_dir.directory()).ok()??.address.peer.to_string();
+    let game = match client {
+        Some(client) => client.game(&own).await.ok()?,
+        None if data_dir.moved_marker().exists() => return None,
+        None => stored::game(&data_dir, Some(&own)).ok()??,
+    };
+    reminder(config, &game)
+}
+
+/// A start that omits its earlier target has a warning of its own.
+fn has_decided(config: &Settings) -> bool {
+    config.backup.value.is_some()
+        || config.isolated.value
+        || config.is_backup_off()
+        || location::is_decided(&DataDir::new(&config.data_dir.value))
+}
+
+fn has_guests(data_dir: &DataDir, game: &GameView) -> bool {
+    let bots = bots::keys(data_dir);
+    let mut players = game.overall.players.iter().map(|row| &row.player.peer);
+    players.any(|player| *player != game.host.peer && !bots.contains(player))
+}

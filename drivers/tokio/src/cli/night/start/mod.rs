@@ -1,0 +1,603 @@
+//! Starts or continues a night: its table, the game and the group invitation. Each step reads the
+//! chain first, so an interrupted start is completed by the next one. The exception is a player who
+//! is being unseated during a roll, and stays removed.
+
+pub(crate) mod plan;
+mod record;
+mod renewal;
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use bitcraps_host::api::names::visible;
+use bitcraps_host::api::{
+    CauseCode, Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest,
+    PersonView, RequestError, TableView, TransactionState, bank_name,
+};
+use bitcraps_host::clock::unix_ms;
+use bitcraps_host::runtime::Handle;
+use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
+use bitcraps_protocol::craps::{Chips, Rules};
+use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::data_dir::DataDir;
+use tokio::time::{Instant, sleep};
+
+use self::plan::{Funds, Plan};
+use self::record::Record;
+pub(super) use self::renewal::renew_link;
+use super::director::scene::Bans;
+use super::director::stored;
+use crate::cli::args::Host;
+use crate::cli::commands::hosting::invite;
+use crate::cli::exit::{Usage, refusal};
+use crate::cli::game::room;
+use crate::cli::game::unseat::{self, unseat};
+use crate::cli::output::labels::{UNNAMED_HOST, has_name};
+use crate::cli::output::{absence, aside};
+use crate::cli::session::timeline;
+
+const DEFAULT_BUY_IN: u64 = 1_000;
+/// A restart within this time of a night's start continues that night.
+const NIGHT_MS: u64 = 12 * 60 * 60 * 1000;
+/// So does a restart within this time of a roll.
+const BREAK_MS: u64 = 3 * 60 * 60 * 1000;
+/// Rolls this recent do not count, because the house may have made them since this start.
+const STARTUP_MS: u64 = 60 * 1000;
+/// The time without a roll after which a start stops waiting for a table to close.
+const CLOSING_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a sole validator that has been off waits before it asks for a block. Until then, a
+/// friend's node can show that the data directory is an old copy.
+const FRIENDS_WAIT: Duration = Duration::from_secs(10);
+/// The interval between explanations of a delay.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// The number of retries for a request that a starting node rejects as too early.
+pub(crate) const RETRIES: u32 = 60;
+
+/// A night that is ready for players.
+pub(crate) struct Night {
+    /// The house rules of its table, without the limits of the fair terms.
+    pub(crate) rules: Rules,
+    /// Whether this run started it.
+    pub(crate) is_new: bool,
+    /// The warning that its rules differ from the last night's.
+    pub(crate) rules_change: Option<String>,
+}
+
+/// The terms on which a running `host` begins another night.
+pub(crate) struct Rematch<'a> {
+    pub(crate) host: &'a Host,
+    /// The table's name.
+    pub(crate) name: &'a str,
+    pub(crate) rules: Rules,
+}
+
+impl Night {
+    pub(crate) async fn start(
+        node: &Handle,
+        client: &Client,
+        host: &Host,
+        name: &str,
+        rules: Rules,
+    ) -> anyhow::Result<Self> {
+        let client = &client.with_retries(RETRIES);
+        let own = wait_for_network(client).await?;
+        set_name(client, &own, host.player.as_deref()).await.context("cannot set your name")?;
+        let game = found(client.game(&own).await)?;
+        let game = game.as_ref();
+        let previous = game.and_then(|game| game.invitation.as_ref());
+        let usual = game.map_or(DEFAULT_BUY_IN, |game| game.buy_in);
+        let data_dir = DataDir::new(client.data_dir());
+        let kept = GroupTerms::current(&data_dir, previous.map(GroupTerms::from), usual);
+        let renewal = named_terms(host);
+        let link = kept.renewed(&renewal);
+        // This comes first, because the link is already in use. One that is about to be replaced
+        // may have leaked, and must not be opened.
+        if let Some(previous) = previous
+            && (link.needs_approval || !host.new_link)
+            && [previous.needs_approval, kept.needs_approval] != [link.needs_approval; 2]
+        {
+            set_approval(client, link.needs_approval, previous.revoked).await?;
+        }
+        let mut current = current_table(client, &own, name, game).await?;
+        let was_fair = game.is_some_and(|game| is_fair(&data_dir, game));
+        // The limits of the fair terms are no house rules, and end with their tournament.
+        if was_fair && let Some(table) = &mut current {
+            table.rules = record::night_rules(&data_dir).unwrap_or_else(|| rules.clone());
+        }
+        let is_new = match game.zip(current.as_ref()) {
+            Some((game, table)) => !continues(client, host, &rules, (game, was_fair), table).await,
+            None => true,
+        };
+        let open_table = current.as_ref().filter(|it| game.is_some_and(|game| game.table == it.id));
+        let open_table = open_table.map(|table| table.rules.clone());
+        let record = |table: &Rules| {
+            let last_night = game.map(|game| game.night);
+            let open_table = open_table.as_ref();
+            let record =
+                Record { data_dir: &data_dir, host, wanted: &rules, table, last_night, open_table };
+            let (files, warning) = record.prepare();
+            node.write_with_retries("the host's options and house rules", move || files.write());
+            warning
+        };
+        // The house rules, if tonight's table has other ones.
+        let mut unlimited = if was_fair && !is_new { open_table.clone() } else { None };
+        let rules_change = if is_new {
+            let keeps_rules = current
+                .as_ref()
+                .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
+            let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
+            // A table closes a day after its last roll, which could be during the lobby.
+            let has_lobby = host.lobby || host.come_outs().is_some();
+            let may_reuse = keeps_rules.is_some() && !has_lobby && !was_fair;
+            let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
+            let fair_chips = host.fair.then(|| buy_in.max(link.buy_in));
+            let plan =
+                |funds| Ok(Plan::new(host, &link, rules.clone(), funds)?.limited(fair_chips));
+            let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
+            if has_lobby {
+                pause_for_lobby(client, table).await?;
+            }
+            // The start of the night causes a backup, which should have the record.
+            unlimited = host.fair.then_some(rules);
+            let table_rules = client.table(table).await?.rules;
+            let rules_change = record(unlimited.as_ref().unwrap_or(&table_rules));
+            execute(client, OperationRequest::StartNight { table, buy_in }).await?;
+            if let Some(GameView { night, .. }) = game {
+                aside(&format!(
+                    "For the results of night {night}, type: standings --night {night}"
+                ));
+            }
+            rules_change
+        } else {
+            open_table.as_ref().and_then(record)
+        };
+        // The start of this night may have been interrupted before the renewal.
+        let is_outdated = previous.zip(game).is_none_or(|(previous, game)| {
+            !previous.revoked && previous.expires_ms <= timeline(client).local_ms(game.started_ms)
+        });
+        if is_new || host.new_link || is_outdated {
+            renew_link(client, &renewal).await.context("cannot create the link")?;
+        }
+        let game = client.game(&own).await?;
+        if link.needs_approval {
+            unseat_strangers(client, &game).await?;
+        }
+        warn_of_terms(client, host, &game).await?;
+        room::offer(&game);
+        let table_rules = found(client.table(game.table).await)?.map(|table| table.rules);
+        let rules = unlimited.or(table_rules).unwrap_or(rules);
+        Ok(Self { rules, is_new, rules_change })
+    }
+}
+
+impl Rematch<'_> {
+    /// Begins a night after the game's table has closed. The link keeps its terms, and the new
+    /// table gets the `bans` of the old one.
+    pub(crate) async fn start(
+        &self,
+        client: &Client,
+        bans: &Bans,
+        lobby: bool,
+        is_fair: bool,
+    ) -> anyhow::Result<()> {
+        let own = client.status().await?.peer;
+        let game = client.game(&own).await?;
+        let previous = game.invitation.as_ref();
+        let data_dir = DataDir::new(client.data_dir());
+        let link = GroupTerms::current(&data_dir, previous.map(GroupTerms::from), game.buy_in);
+        // An attempt that failed may have left a table.
+        let current = current_table(client, &own, self.name, Some(&game)).await?;
+        let current = current.filter(|table| table.bets.is_empty());
+        let fair_chips = is_fair.then(|| game.buy_in.max(link.buy_in));
+        let plan =
+            |funds| Ok(Plan::new(self.host, &link, self.rules.clone(), funds)?.limited(fair_chips));
+        let table = prepare_table(client, &own, current, !is_fair, self.name, plan).await?;
+        if lobby || self.host.lobby {
+            pause_for_lobby(client, table).await?;
+        }
+        ban(client, table, bans).await?;
+        execute(client, OperationRequest::StartNight { table, buy_in: game.buy_in }).await?;
+        if previous.is_some_and(|link| !link.revoked) {
+            renew_link(client, &GroupRenewal::default()).await.context("cannot renew the link")?;
+        }
+        if link.needs_approval {
+            unseat_strangers(client, &client.game(&own).await?).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Closes a table that has had no roll, which returns its bets.
+pub(super) async fn close_unplayed(client: &Client, table: u32) -> anyhow::Result<()> {
+    execute(client, OperationRequest::CloseTable { table }).await?;
+    wait_for_bets(client, table).await
+}
+
+/// Whether the game's latest night is a tournament with the fair terms.
+fn is_fair(data_dir: &DataDir, game: &GameView) -> bool {
+    // The director reports a damaged file.
+    let director = stored::load_recent(data_dir).unwrap_or_default();
+    let night = director.results().next_back().filter(|own| own.started_ms == game.started_ms);
+    let tournament = night.map_or(game.tournament(), |night| night.tournament.as_ref());
+    tournament.is_some_and(|tournament| tournament.is_fair)
+}
+
+/// Pauses a table before its night starts, so that no roll can count before the host's start. The
+/// director takes a night that begins paused to be in the lobby.
+async fn pause_for_lobby(client: &Client, table: u32) -> anyhow::Result<()> {
+    execute(client, OperationRequest::Pause { table }).await?;
+    // A fast program may have rolled already.
+    let deadline = Instant::now() + PROGRESS_INTERVAL;
+    while client.table(table).await?.rolling {
+        if Instant::now() >= deadline {
+            aside("warning: a roll from before the lobby is not settled yet, and will count");
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Sets the host's name. One who gives none and has none would appear as hex digits.
+async fn set_name(client: &Client, own: &str, name: Option<&str>) -> anyhow::Result<()> {
+    let label = client.labels(&[own]).await?.remove(own).unwrap_or_default();
+    let keeps_name = match name {
+        // The host's page has taken the name, and would get digits if this account had it too.
+        Some(name) => label.split('#').next() == Some(&bank_name(&visible(name))),
+        None => !label.is_empty() && has_name(own, &label),
+    };
+    if keeps_name {
+        return Ok(());
+    }
+    let name = name.unwrap_or(UNNAMED_HOST).to_owned();
+    execute(client, OperationRequest::SetName { name }).await.map(drop)
+}
+
+/// Checks the options for the first night of a network in which the host will have `supply`.
+pub(crate) fn check_first(
+    host: &Host,
+    data_dir: &DataDir,
+    rules: &Rules,
+    supply: Chips,
+) -> Result<(), Usage> {
+    let funds = Funds { free: supply.0, escrow: 0 };
+    Plan::new(host, &first_terms(host, data_dir), rules.clone(), funds).map(drop)
+}
+
+fn first_terms(host: &Host, data_dir: &DataDir) -> GroupTerms {
+    GroupTerms::current(data_dir, None, DEFAULT_BUY_IN).renewed(&named_terms(host))
+}
+
+fn named_terms(host: &Host) -> GroupRenewal {
+    let mut renewal = GroupRenewal::default();
+    renewal.buy_in = host.buy_in;
+    renewal.places = host.players;
+    renewal.expires_in_seconds = host.expires;
+    renewal.needs_approval = invite::approval(host.approve, host.no_approve);
+    renewal.new_link = host.new_link;
+    renewal
+}
+
+/// Waits until the node has caught up and has rules with games. Returns the node's public key.
+async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
+    let mut reported = Instant::now();
+    let mut is_explained = false;
+    let mut is_upgrade_advised = false;
+    let mut request_block_at = Some(reported + FRIENDS_WAIT);
+    loop {
+        let condition = client.condition().await?;
+        let (rules, status) = (client.changes().await?.rules, &condition.status);
+        let is_ready = client.health("ready").await.is_ok_and(|health| health.ok);
+        if is_ready && status.dice.version.is_some() {
+            if rules >= HOSTED {
+                return Ok(condition.status.peer);
+            }
+            if rules > FIRST || status.insecure_dealer {
+                bail!(Usage(format!(
+                    "this network has rules {rules}, and a game needs rules {HOSTED}: start it with \
+                     `bitcraps node`, and have its validators run `network upgrade`"
+                )));
+            }
+            // A new network gets its rules with its first block.
+            if status.height > 0 && !std::mem::replace(&mut is_upgrade_advised, true) {
+                aside(&format!(
+                    "waiting for an upgrade: this network has rules {rules}, and a game needs \
+                     rules {HOSTED}. Leave this running, and have each validator run `bitcraps \
+                     network upgrade`"
+                ));
+            }
+        }
+        let is_outdated = !is_ready && status.validators == 1 && rules >= HOSTED;
+        if is_outdated && !std::mem::replace(&mut is_explained, true) {
+            aside("checking that no friend's node has newer blocks, which takes at least 10 s");
+        }
+        if request_block_at.take_if(|at| is_outdated && *at <= Instant::now()).is_some() {
+            request_block(client, &status.address).await;
+        }
+        // `halt` reports missing validators.
+        if reported.elapsed() >= PROGRESS_INTERVAL && absence::spare_votes(&condition) >= 0 {
+            reported = Instant::now();
+            // A restored host waits for its friends' blocks, as it has said.
+            if status.validators > 1 || status.abstains.is_some() || status.halted.is_some() {
+                match &condition.stall {
+                    Some(stall) if status.height == 0 => {
+                        aside(&format!("{}; {}", stall.description, stall.next));
+                    }
+                    _ if status.waiting_for.is_empty() => aside("waiting for the next block"),
+                    _ => aside(&status.waiting_for),
+                }
+            }
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Causes a block, which brings block time up to date. An idle node makes its first after 20 s.
+async fn request_block(client: &Client, own_address: &str) {
+    let no_op = OperationRequest::Transfer { to: own_address.into(), amount: 1 };
+    if client.submit(no_op, false).await.is_err() {
+        aside("waiting for the next block, which takes up to 10 s");
+    }
+}
+
+/// Returns the game's table unless it is closing, or else an open table of the host with this name.
+async fn current_table(
+    client: &Client,
+    own: &str,
+    name: &str,
+    game: Option<&GameView>,
+) -> anyhow::Result<Option<TableView>> {
+    let closing = game.filter(|game| game.closing).map(|game| game.table);
+    let mut tables = client.tables().await?;
+    tables.retain(|table| table.owner == own && Some(table.id) != closing);
+    let of_game = tables.iter().find(|table| game.is_some_and(|game| game.table == table.id));
+    match of_game.or_else(|| tables.iter().rev().find(|table| table.name == name)) {
+        Some(table) => Ok(found(client.table(table.id).await)?),
+        None => Ok(None),
+    }
+}
+
+/// Renews the invitation with or without approval, which also decides who may sit.
+async fn set_approval(client: &Client, is_needed: bool, is_revoked: bool) -> anyhow::Result<()> {
+    let mut renewal = GroupRenewal::default();
+    renewal.needs_approval = Some(is_needed);
+    renew_link(client, &renewal).await.context("cannot change the link's approval")?;
+    if is_revoked {
+        execute(client, OperationRequest::Revoke {}).await?;
+    }
+    Ok(())
+}
+
+/// Returns whether this start continues the game's night at `table`. A table's rules are fixed, and
+/// only a new night can have another table, so other `rules` wait unless nobody has taken part yet.
+async fn continues(
+    client: &Client,
+    host: &Host,
+    rules: &Rules,
+    (game, is_fair): (&GameView, bool),
+    table: &TableView,
+) -> bool {
+    if host.new_night || game.table != table.id || !is_under_way(client, game, unix_ms()).await {
+        return false;
+    }
+    // The fair terms need a table of their own. The director warns if it is too late for that.
+    let has_rolled = table.round > 1 || table.rolling;
+    if host.come_outs().is_some() && host.fair != is_fair && !has_rolled && table.bets.is_empty() {
+        return false;
+    }
+    if !plan::asks_for_other_rules(&host.house, rules, &table.rules) {
+        return true;
+    }
+    let has_begun = !table.bets.is_empty()
+        || game.tonight.players.iter().any(|row| row.player != game.host || row.net != 0);
+    if has_begun {
+        aside(
+            "warning: the night continues, so the table keeps its rules; to apply yours now, add \
+             --new-night",
+        );
+    }
+    has_begun
+}
+
+/// Returns whether the night is young, or was played until recently.
+async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
+    let timeline = timeline(client);
+    if now_ms < timeline.local_ms(game.started_ms).saturating_add(NIGHT_MS) {
+        return true;
+    }
+    let since = Some(timeline.block_ms(now_ms.saturating_sub(BREAK_MS)));
+    let query = HistoryQuery { table: Some(game.table), since, ..HistoryQuery::default() };
+    // Without the history, the night's age decides.
+    let bank = client.history(&query).await.ok().and_then(|history| history.bank);
+    let mut entries = bank.iter().flat_map(|bank| &bank.entries);
+    entries.any(|entry| {
+        entry.dice.is_some() && timeline.local_ms(entry.time_ms).saturating_add(STARTUP_MS) < now_ms
+    })
+}
+
+/// Returns the table for a new night: `current` if the host `may_reuse` it and can spare its bank,
+/// or else a new one. Nothing is changed if `plan` fails at first.
+async fn prepare_table(
+    client: &Client,
+    own: &str,
+    current: Option<TableView>,
+    may_reuse: bool,
+    name: &str,
+    plan: impl Fn(Funds) -> Result<Plan, Usage>,
+) -> anyhow::Result<u32> {
+    let game = found(client.game(own).await)?;
+    let closing = match game.as_ref().filter(|game| game.closing) {
+        Some(game) => found(client.table(game.table).await)?,
+        None => None,
+    };
+    let escrow = game.iter().flat_map(|game| &game.invitation).map(|link| link.escrow).sum();
+    let banks: u64 = current.iter().chain(&closing).map(|table| table.bank).sum();
+    let free = client.account(own).await?.balance.saturating_add(banks);
+    let planned = plan(Funds { free, escrow })?;
+    if let Some(table) = &closing {
+        wait_for_bets(client, table.id).await?;
+    }
+    if let Some(table) = &current {
+        if may_reuse && table.bank <= planned.max_bank {
+            reopen(client, table, game.as_ref(), planned.bank).await?;
+            if !table.bets.is_empty() {
+                for player in seated(client, table.id).await? {
+                    unseat(client, own, table.id, &player).await?;
+                }
+                wait_for_bets(client, table.id).await?;
+            }
+            if table.rules.limits != planned.rules.limits {
+                aside(
+                    "warning: at this table, one long shot can tie up the bank. For a table with \
+                     limits, type last-hand and start again",
+                );
+            }
+            return Ok(table.id);
+        }
+        execute(client, OperationRequest::CloseTable { table: table.id }).await?;
+        wait_for_bets(client, table.id).await?;
+    }
+    // The bets that played out have changed the host's chips.
+    let Plan { rules, bank, .. } =
+        plan(Funds { free: client.account(own).await?.balance, escrow })?;
+    let open =
+        OperationRequest::OpenTable { name: name.into(), rules: Some(Box::new(rules)), bank };
+    let table = execute(client, open).await?.context("the node did not report the new table")?;
+    // The host has not closed the old table, and expects its bans to last.
+    if let Some(game) = game.filter(|game| current.is_some_and(|old| old.id == game.table)) {
+        let keys = |players: Vec<PersonView>| players.into_iter().map(|it| it.peer).collect();
+        ban(client, table, &Bans { removed: keys(game.removed), muted: keys(game.muted) }).await?;
+    }
+    Ok(table)
+}
+
+async fn ban(client: &Client, table: u32, bans: &Bans) -> anyhow::Result<()> {
+    for player in bans.removed.iter().cloned() {
+        execute(client, OperationRequest::Remove { table, player }).await?;
+    }
+    for player in bans.muted.iter().cloned() {
+        execute(client, OperationRequest::Mute { table, player }).await?;
+    }
+    Ok(())
+}
+
+/// Waits while the house decides the bets at a table without players, so that they count for their
+/// own night. A closing table is gone by then.
+async fn wait_for_bets(client: &Client, table: u32) -> anyhow::Result<()> {
+    let mut round = None;
+    let mut rolled = Instant::now();
+    while let Some(view) = found(client.table(table).await)? {
+        // Somebody who sits down again could keep the night from ever starting.
+        let has_player = view.seats.iter().any(|seat| !seat.leaving);
+        if !view.rolling && (view.bets.is_empty() || has_player) {
+            break;
+        }
+        if round.is_none() {
+            aside("Bets of the last night are still up. The house plays them out for that night.");
+        }
+        if round.replace(view.round) != Some(view.round) {
+            rolled = Instant::now();
+        } else if rolled.elapsed() >= CLOSING_TIMEOUT {
+            aside(&format!(
+                "warning: table {table} is not rolling. Its bets will be paid, but will not count \
+                 for their own night"
+            ));
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Refills a table's bank, and lifts an earlier night's pause and last hand.
+async fn reopen(
+    client: &Client,
+    view: &TableView,
+    game: Option<&GameView>,
+    bank: u64,
+) -> anyhow::Result<()> {
+    let table = view.id;
+    if bank > view.bank {
+        execute(client, OperationRequest::Fund { table, amount: bank - view.bank }).await?;
+    }
+    let game = game.filter(|game| game.table == table);
+    if game.is_some_and(|game| game.last_hand) {
+        execute(client, OperationRequest::CancelLastHand { table }).await?;
+    }
+    if game.is_some_and(|game| game.paused) {
+        execute(client, OperationRequest::Resume { table }).await?;
+    }
+    Ok(())
+}
+
+/// Frees the seats of those who are not members. Anybody can sit down at a table until its night
+/// has started and has an invitation that needs approval.
+async fn unseat_strangers(client: &Client, game: &GameView) -> anyhow::Result<()> {
+    let mut strangers = seated(client, game.table).await?;
+    // Read after the seats, so that a player who has just been admitted is listed.
+    let members = client.game(&game.host.peer).await?.overall.players;
+    strangers.retain(|key| members.iter().all(|row| row.is_guest || row.player.peer != *key));
+    if !strangers.is_empty() {
+        aside("Players whom you have not admitted were seated, and have lost their seats.");
+    }
+    for player in strangers {
+        unseat(client, &game.host.peer, game.table, &player).await?;
+    }
+    Ok(())
+}
+
+async fn seated(client: &Client, table: u32) -> anyhow::Result<Vec<String>> {
+    let view = found(client.table(table).await)?;
+    Ok(view.iter().flat_map(unseat::seated).map(str::to_owned).collect())
+}
+
+/// Warns of options that did not apply, and of terms under which some players cannot play.
+async fn warn_of_terms(client: &Client, host: &Host, game: &GameView) -> anyhow::Result<()> {
+    let Some(link) = game.invitation.as_ref().filter(|link| !link.revoked) else { return Ok(()) };
+    let chips = host.buy_in.filter(|buy_in| *buy_in != link.buy_in);
+    let players = host.players.filter(|players| *players != link.places);
+    let chips = chips.map(|chips| format!(" --chips {chips}")).unwrap_or_default();
+    let players = players.map(|players| format!(" --players {players}")).unwrap_or_default();
+    if !chips.is_empty() || !players.is_empty() {
+        aside(&format!(
+            "warning: the night continues on its earlier terms; to apply yours to the link, type: \
+             invite{chips}{players}"
+        ));
+    }
+    if let Some(table) = found(client.table(game.table).await)? {
+        let players = u64::from(link.places) + u64::from(host.bots);
+        for obstacle in plan::obstacles(link.buy_in, players, &table.rules, table.bank) {
+            aside(&format!("warning: {obstacle}"));
+        }
+    }
+    Ok(())
+}
+
+/// Executes an operation, and returns the table that it opened, if any. `halt` reports delays.
+pub(crate) async fn execute(
+    client: &Client,
+    operation: OperationRequest,
+) -> anyhow::Result<Option<u32>> {
+    let view = client.execute(operation, |_| {}).await?;
+    match view.state {
+        TransactionState::Final { table, .. } => Ok(table),
+        TransactionState::Failed { reason } => {
+            let error = client.played(&view.id, false).await.ok().and_then(|it| it.error());
+            bail!(refusal(error.map_or(CauseCode::UNKNOWN.into(), |it| it.cause), reason))
+        }
+        TransactionState::Waiting { .. } | TransactionState::Unknown => {
+            let message = "the node lost track of a transaction; run the command again";
+            let error = RequestError::new(Code::Failed, CauseCode::UNKNOWN_TRANSACTION, message);
+            bail!(ClientError::from(error.uncertain(view.id.parse().ok())))
+        }
+    }
+}
+
+/// Maps "not found" to `None`.
+pub(crate) fn found<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match result {
+        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}

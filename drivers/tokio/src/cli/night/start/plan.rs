@@ -1,0 +1,291 @@
+//! Chooses a new night's bank and house rules, and finds terms under which friends cannot play.
+
+use bitcraps_host::api::GroupTerms;
+use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
+use bitcraps_protocol::night::fair_rules;
+
+use crate::cli::args::{Host, HouseOptions};
+use crate::cli::commands::hosting::table::has_rules_file;
+use crate::cli::exit::Usage;
+use crate::cli::output::{grouped, quantity};
+
+/// The default bank, in buy-ins.
+const BANK_BUY_INS: u64 = 1_000;
+/// The highest payout of a standard bet, to 1. No limit on winnings rules out its minimum stake.
+const LONGEST_ODDS: u64 = 1_000;
+/// One side bet can win the bank divided by this. A player has at most 32 bets.
+const SIDE_BET_DIVISOR: u64 = 100;
+/// The same for hardways and one-roll bets, whose odds are below 35 to 1.
+const PROPOSITION_DIVISOR: u64 = 20;
+
+/// The host's chips.
+#[derive(Clone, Copy)]
+pub(super) struct Funds {
+    /// Those in the account and in the previous night's bank.
+    pub(super) free: u64,
+    /// Those that the current invitation holds, which only the next one can use.
+    pub(super) escrow: u64,
+}
+
+/// The table of a new night.
+#[derive(Debug)]
+pub(super) struct Plan {
+    pub(super) rules: Rules,
+    pub(super) bank: u64,
+    /// The largest bank that leaves enough for the buy-ins.
+    pub(super) max_bank: u64,
+}
+
+impl Plan {
+    /// Fails if the host cannot afford the night, or if nobody could bet.
+    pub(super) fn new(
+        host: &Host,
+        link: &GroupTerms,
+        mut rules: Rules,
+        funds: Funds,
+    ) -> Result<Self, Usage> {
+        let budget = link.buy_in.saturating_mul(u64::from(link.places) + u64::from(host.bots));
+        let max_bank = funds.free.checked_sub(budget.saturating_sub(funds.escrow));
+        let smallest = rules.limits.sides.min.0.saturating_mul(LONGEST_ODDS * SIDE_BET_DIVISOR);
+        let usual = link.buy_in.saturating_mul(BANK_BUY_INS).max(smallest);
+        let bank = host.bank.unwrap_or_else(|| usual.min(max_bank.unwrap_or(0) / 2));
+        let Some(max_bank) = max_bank.filter(|most| (1..=*most).contains(&bank)) else {
+            return Err(Usage(format!(
+                "you have {}, but the buy-ins need {} and the bank {}: lower --buy-in, \
+                 --players or --bank",
+                quantity(funds.free.saturating_add(funds.escrow), "chip"),
+                grouped(budget),
+                grouped(host.bank.unwrap_or(usual)),
+            )));
+        };
+        let minimum = rules.limits.line.min.0;
+        if (1..minimum).contains(&link.buy_in) {
+            let problem = small_buy_in(link.buy_in, minimum);
+            return Err(Usage(format!("{problem}: raise --buy-in, or lower --min")));
+        }
+        if bank < minimum {
+            return Err(Usage(format!(
+                "a bank of {} cannot pay the minimum bet of {}: raise --bank, or lower --min",
+                quantity(bank, "chip"),
+                grouped(minimum)
+            )));
+        }
+        if !has_rules_file(&host.house) {
+            limit_winnings(&mut rules.limits, bank);
+            if rules.max_seats == Rules::default().max_seats {
+                rules.max_seats = Rules::MAX_SEATS;
+            }
+        }
+        Ok(Self { rules, bank, max_bank })
+    }
+
+    /// Adds the limits of a fair tournament, if one starts with `fair_chips`.
+    pub(super) fn limited(mut self, fair_chips: Option<u64>) -> Self {
+        if let Some(chips) = fair_chips {
+            self.rules = fair_rules(self.rules, chips);
+        }
+        self
+    }
+}
+
+/// Limits what one long shot can win, because a bet reserves its highest payout in the bank.
+fn limit_winnings(limits: &mut Limits, bank: u64) {
+    for (limit, divisor) in long_shots(limits) {
+        let most = (bank / divisor).max(limit.min.0.saturating_mul(LONGEST_ODDS));
+        limit.max_win = limit.max_win.min(Chips(most));
+    }
+}
+
+const fn long_shots(limits: &mut Limits) -> [(&mut Limit, u64); 4] {
+    let Limits { sides, props, own, hardways, line: _, place: _, field: _ } = limits;
+    [
+        (sides, SIDE_BET_DIVISOR),
+        (props, PROPOSITION_DIVISOR),
+        (own, PROPOSITION_DIVISOR),
+        (hardways, PROPOSITION_DIVISOR),
+    ]
+}
+
+/// Whether `options`, which give `wanted`, ask for rules that a table lacks. What a [`Plan`] adds
+/// does not count.
+pub(super) fn asks_for_other_rules(options: &HouseOptions, wanted: &Rules, table: &Rules) -> bool {
+    if has_rules_file(options) {
+        return wanted != table;
+    }
+    *options != HouseOptions::default() && without_additions(wanted) != without_additions(table)
+}
+
+/// Returns `rules` without the terms that a [`Plan`] sets, for comparisons.
+pub(super) fn without_additions(rules: &Rules) -> Rules {
+    let mut rules = Rules { max_seats: 0, ..rules.clone() };
+    for (limit, _) in long_shots(&mut rules.limits) {
+        limit.max_win = Chips::ZERO;
+    }
+    rules
+}
+
+/// Returns the reasons why some of `players` could not play with this buy-in at a table.
+pub(crate) fn obstacles(buy_in: u64, players: u64, rules: &Rules, bank: u64) -> Vec<String> {
+    let minimum = rules.limits.line.min.0;
+    let seats = u64::from(rules.max_seats);
+    let mut obstacles = Vec::new();
+    if buy_in < minimum {
+        let problem = small_buy_in(buy_in, minimum);
+        obstacles.push(format!("{problem}, so new players need chips from elsewhere"));
+    }
+    if players > seats {
+        obstacles.push(format!(
+            "the table has {seats} seats for up to {players} players, so some must wait for a seat"
+        ));
+    }
+    if bank < minimum.saturating_mul(players.min(seats)) {
+        obstacles.push(format!(
+            "a bank of {} cannot pay the minimum bet of {} to every player; add chips with \
+             `bitcraps table fund`",
+            quantity(bank, "chip"),
+            grouped(minimum)
+        ));
+    }
+    obstacles
+}
+
+fn small_buy_in(buy_in: u64, minimum: u64) -> String {
+    format!("a buy-in of {} is below the minimum bet of {}", grouped(buy_in), grouped(minimum))
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_protocol::craps::{Bet, Dice, Moment, Player, RollTicket, Table};
+    use bitcraps_tokio::data_dir::DataDir;
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::commands::hosting::table::house_rules;
+    use crate::cli::commands::start::host::SUPPLY;
+    use crate::cli::night::start::first_terms;
+
+    const PLAYER: Player = Player([2; 32]);
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        host: Host,
+    }
+
+    fn options(line: &str) -> Host {
+        Line::parse_from(["host"].into_iter().chain(line.split_whitespace())).host
+    }
+
+    fn plan(line: &str) -> Result<Plan, Usage> {
+        let host = options(line);
+        let home = tempfile::tempdir().unwrap();
+        let link = first_terms(&host, &DataDir::new(home.path()));
+        let funds = Funds { free: SUPPLY.0, escrow: 0 };
+        Plan::new(&host, &link, house_rules(&host.house).unwrap(), funds)
+    }
+
+    /// Returns a table before its first roll, and one with a point.
+    fn tables(rules: &Rules, bank: u64) -> [Table; 2] {
+        let start = Moment::default();
+        let mut new = Table::open(rules.clone(), Player([1; 32]), Chips(bank), start).unwrap();
+        new.sit(PLAYER).unwrap();
+        let mut point = new.clone();
+        let round = point.round();
+        point.bet(PLAYER, round, Bet::Pass, rules.limits.line.min, start).unwrap();
+        point.ready(PLAYER, round).unwrap();
+        let later = point.betting_until().unwrap_or(start);
+        point.roll(Some(PLAYER), round, later, RollTicket::default()).unwrap();
+        point.settle(Dice::new(2, 2).unwrap(), later);
+        [new, point]
+    }
+
+    /// Returns an upper bound on the reserve for any bets of one player with `chips`. Reserves are
+    /// subadditive, so the bets that reserve most per chip are the worst case.
+    fn worst_reserve(rules: &Rules, bank: u64, chips: u64) -> u64 {
+        // Odds are not among the choices, for lack of a flat bet. They pay at most 6 to 1.
+        let mut offers = vec![(None, chips, 6 * chips)];
+        for table in tables(rules, bank) {
+            for (bet, choice) in table.choices(PLAYER, Chips(chips)) {
+                let Ok(choice) = choice else { continue };
+                if offers.iter().any(|(known, ..)| *known == Some(bet)) {
+                    continue;
+                }
+                let mut after = table.clone();
+                after.bet(PLAYER, table.round(), bet, choice.maximum, Moment::default()).unwrap();
+                offers.push((Some(bet), choice.maximum.0, after.reserve().0 - table.reserve().0));
+            }
+        }
+        offers.sort_by(|one, other| (other.2 * one.1).cmp(&(one.2 * other.1)));
+        let mut left = chips;
+        let mut total = 0;
+        for (_, stake, reserve) in offers {
+            let spent = stake.min(left);
+            left -= spent;
+            total += (reserve * spent).div_ceil(stake);
+        }
+        total
+    }
+
+    #[test]
+    fn five_buy_ins_cannot_reserve_half_of_the_default_bank() {
+        assert!(worst_reserve(&Rules::default(), 500_000, 500) >= 499_500, "unlimited, one can");
+        for buy_in in [25, 100, 500, 1_000, 10_000, 40_000] {
+            for house in ["", "--min 5", "--min 25 --odds 10x", "--max 200", "--rules crapless"] {
+                let Plan { rules, bank, .. } = plan(&format!("--buy-in {buy_in} {house}")).unwrap();
+                let worst = worst_reserve(&rules, bank, 5 * buy_in);
+                assert!(worst < bank / 2, "--buy-in {buy_in} {house}: {worst} of {bank}");
+            }
+        }
+    }
+
+    #[test]
+    fn limits_leave_every_bet_open_at_its_minimum() {
+        for line in ["", "--buy-in 25 --min 25", "--min 5 --bank 10,000"] {
+            let Plan { rules, bank, .. } = plan(line).unwrap();
+            let open = |rules: &Rules| {
+                let [table, _] = tables(rules, bank);
+                let choices = table.choices(PLAYER, Chips(1_000));
+                choices.map(|(bet, choice)| (bet, choice.is_ok())).collect::<Vec<_>>()
+            };
+            assert_eq!(open(&rules), open(&house_rules(&options(line).house).unwrap()), "{line}");
+        }
+    }
+
+    #[test]
+    fn rules_file_is_used_as_it_is() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), "{}").unwrap();
+        let line = format!("--rules {}", file.path().display());
+        assert_eq!(plan(&line).unwrap().rules, Rules::default());
+    }
+
+    #[test]
+    fn only_named_rules_differ_from_those_of_a_table() {
+        let differs = |line: &str, table: &Rules| {
+            let house = options(line).house;
+            asks_for_other_rules(&house, &house_rules(&house).unwrap(), table)
+        };
+        let without_limits = house_rules(&options("--min 5").house).unwrap();
+        for table in [plan("--min 5").unwrap().rules, without_limits] {
+            let lines = ["", "--min 5", "--min 5 --buy-in 7", "--min 5 --betting-time 9"];
+            assert_eq!(lines.map(|line| differs(line, &table)), [false, false, false, true]);
+        }
+    }
+
+    #[test]
+    fn terms_that_exclude_players_are_refused_or_reported() {
+        for (line, advice) in [
+            ("--buy-in 100 --min 500", "raise --buy-in"),
+            ("--bank 10 --min 25", "raise --bank"),
+            ("--buy-in 20,000,000", "lower --buy-in"),
+            ("--bank 100,000,000", "lower --buy-in, --players or --bank"),
+        ] {
+            let refusal = plan(line).unwrap_err().to_string();
+            assert!(refusal.contains(advice), "{line}: {refusal}");
+        }
+        let Plan { rules, bank, .. } = plan("--min 5").unwrap();
+        let count = |buy_in, players, bank| obstacles(buy_in, players, &rules, bank).len();
+        assert_eq!(count(5, 32, 160), 0);
+        assert_eq!([count(4, 32, bank), count(5, 33, bank), count(5, 32, 159)], [1; 3]);
+    }
+}

@@ -1,0 +1,69 @@
+//! The shutdown of `host`: notifies the players, and prints the standings.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bitcraps_host::api::night::STOPPED;
+use bitcraps_host::api::{GameView, RankView};
+use bitcraps_host::runtime::Handle;
+use bitcraps_tokio::config::Settings;
+use bitcraps_tokio::runtime::Running;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::backups;
+use super::director::say;
+use crate::cli::commands::hosting::standings::{self, Period};
+use crate::cli::game::scores;
+use crate::cli::output::aside;
+use crate::cli::output::labels::Labels;
+use crate::cli::session::Session;
+
+/// The time that the notice gets to reach the players before their links close.
+const DELIVERY_TIME: Duration = Duration::from_millis(400);
+
+pub(crate) async fn report(config: &Settings, session: &Session, running: &Running) {
+    running.night().stop();
+    let Ok(game) = session.client.game(&running.address().peer.to_string()).await else { return };
+    if let Some(reminder) = backups::reminder(config, &game) {
+        aside(&format!("warning: {reminder}"));
+    }
+    // The caller allows little time.
+    tokio::join!(tell_players(running.handle(), &game), print_standings(session, &game));
+}
+
+async fn tell_players(handle: &Handle, game: &GameView) {
+    let has_listeners = game.round.is_some() && !handle.status().peers.is_empty();
+    if has_listeners && say(handle, game.table, STOPPED).await {
+        sleep(DELIVERY_TIME).await;
+    }
+}
+
+async fn print_standings(session: &Session, game: &GameView) {
+    let has_played = |row: &RankView| row.player != game.host || row.has_bet || row.on_table > 0;
+    let has_players = game.tonight.players.iter().any(has_played);
+    if has_players {
+        let mut lines = vec![Period::Tonight.title(game)];
+        lines.extend(standings::lines(game, Period::Tonight));
+        lines.extend(scores::lines(game));
+        // After a hangup there is no terminal.
+        let _ = session.output.answer(&json!({ "news": lines }), || lines.join("\n"));
+    }
+    warn_of_open_table(session, game, has_players).await;
+}
+
+async fn warn_of_open_table(session: &Session, game: &GameView, has_players: bool) {
+    const FINISH: &str = "To finish the night, start again and type: last-hand";
+    let Ok(table) = session.client.table(game.table).await else { return };
+    let players: BTreeSet<_> = table.bets.iter().map(|bet| &bet.player).collect();
+    if players.is_empty() {
+        if has_players {
+            aside(&format!("The table stays open. {FINISH}"));
+        }
+        return;
+    }
+    let labels = Labels::fetch(&session.client, players.iter().copied()).await;
+    let names: Vec<_> = players.iter().map(|player| labels.of(player)).collect();
+    let names = names.join(", ");
+    aside(&format!("warning: bets of {names} are still up, and stay on the table. {FINISH}"));
+}
