@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
+use super::environment::start_runtime;
 use super::exit::Usage;
 use super::output::{Output, aside, write_stdout};
-use super::{start_runtime, sys};
+use super::sys;
 
 /// The pages in the order of the book. The first is its front page.
 static PAGES: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));

@@ -1,18 +1,26 @@
-//! The `bitcraps` command. [`play`], [`host`], [`network`] and [`operate`] contain the commands of
-//! the groups of `--help`. The `play` command's terminal UI is in [`screen`], and the local test
-//! network in [`dev`].
+//! The `bitcraps` command. This file loads the settings, and dispatches to [`commands`], which has
+//! a module for each group of `bitcraps -h`. Three commands have modules of their own: `play` is
+//! the terminal UI in [`screen`], [`dev`] the local test network, and [`manual`] the book.
 //!
-//! [`args`] defines the command line, [`output`] prints results, and [`exit`] maps errors to
-//! messages and exit codes. [`sys`] has what differs between Unix and Windows.
+//! What several commands need is below them: [`night`] runs a hosted game, [`game`] reads and
+//! describes one, [`node`] runs a node, and [`restore`] recovers one. [`args`] defines the command
+//! line, [`output`] prints results, and [`exit`] maps errors to messages and exit codes. [`sys`]
+//! has what differs between Unix and Windows.
+//!
+//! The modules form layers, which the `layers` test of `bitcraps-host` lists and checks.
 
 mod args;
 mod bot;
+mod browser;
 mod commands;
 mod dev;
+mod environment;
 mod events;
 mod exit;
 mod freshness;
 mod game;
+mod house_rules;
+mod keys;
 mod manual;
 mod measure;
 mod night;
@@ -20,6 +28,7 @@ mod node;
 mod outcome;
 mod output;
 mod replay;
+mod requests;
 mod restore;
 mod screen;
 mod session;
@@ -40,16 +49,17 @@ use bitcraps_tokio::runtime::RunError;
 
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
-use self::commands::account::{self, cancel, history, receipt};
+use self::commands::account::{self, cancel, history, rebuy, receipt};
 use self::commands::hosting::{self, invite, standings, table};
-use self::commands::network::{self, change, export_page, nearby};
+use self::commands::network::{self, change, export_page, nearby, relay};
 use self::commands::operate::{
-    audit, backup, bugreport, configuration, doctor, health, key, status, store,
+    self, audit, backup, bugreport, configuration, doctor, health, key, status, store,
 };
-use self::commands::play::{self, chat, hand, odds};
-use self::commands::start::host;
+use self::commands::play::{self, chat, hand, odds, take_break};
+use self::commands::start::{host, join};
+use self::environment::{start_runtime, variables};
 use self::output::{Output, aside};
-use self::restore::{advice, archive};
+use self::restore::advice;
 use self::session::Session;
 
 /// The default log level of `dev` and `host`, which report on their nodes themselves.
@@ -194,10 +204,6 @@ fn load_settings(cli: &Cli, flags: Overrides) -> Result<LoadedSettings, Problems
     Settings::load(flags, variables())
 }
 
-fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
-    tokio::runtime::Builder::new_multi_thread().enable_all().build()
-}
-
 /// Waits for the addresses on which `command` listens. No signal handler is installed yet, so a
 /// signal ends the wait.
 async fn wait_to_listen(command: &Command, config: &Settings) -> Result<(), RunError> {
@@ -225,9 +231,9 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
     match command {
         Command::Dev(arguments) => dev::run(arguments, output).await,
         Command::Host(arguments) => host::run(config, arguments, &session).await,
-        Command::Node(arguments) => node::run(config, arguments, output).await,
-        Command::Join(arguments) => node::join(config, arguments, output).await,
-        Command::Relay(arguments) => node::relay(config, arguments, output).await,
+        Command::Node(arguments) => operate::node::run(config, arguments, output).await,
+        Command::Join(arguments) => join::run(config, arguments, output).await,
+        Command::Relay(arguments) => relay::run(config, arguments, output).await,
         #[cfg(feature = "internet")]
         Command::Gateway(arguments) => {
             network::gateway::run(data_dir.directory(), arguments, output).await
@@ -252,17 +258,19 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
         Command::Table(command) => table::run(&session, command).await,
         Command::Screen(arguments) => screen::run(session, arguments).await,
         Command::Play(command) => play::run(&session, command).await,
-        Command::Rebuy(arguments) => hosting::game::rebuy(&session, arguments).await,
-        Command::Break(arguments) => game::plan::take_break(&session, arguments).await,
+        Command::Rebuy(arguments) => rebuy::run(&session, arguments).await,
+        Command::Break(arguments) => take_break::run(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
         Command::Game(GameCommand::Tool(command)) => hosting::game::run(&session, command).await,
         Command::Game(GameCommand::Restore(arguments)) => {
             hosting::game::restore::run(&config, arguments, output).await
         }
         Command::Game(GameCommand::Export { file, encrypt }) => {
-            archive::export(&config, &file, encrypt, output)
+            hosting::game::moving::export(&config, &file, encrypt, output)
         }
-        Command::Game(GameCommand::Import { file }) => archive::import(&config, &file, output),
+        Command::Game(GameCommand::Import { file }) => {
+            hosting::game::moving::import(&config, &file, output)
+        }
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),
@@ -282,13 +290,7 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
         | Command::Doctor
         | Command::Bugreport { .. }
         | Command::Manual { .. } => Ok(()),
-        Command::Completions { shell } => Ok(shell::completions(shell)?),
-        Command::Man { out } => shell::manual(out, output),
+        Command::Completions { shell } => Ok(commands::shell::completions(shell)?),
+        Command::Man { out } => commands::shell::manual(out, output),
     }
-}
-
-/// Returns the environment variables, skipping any that are not UTF-8.
-pub(crate) fn variables() -> impl Iterator<Item = (String, String)> {
-    std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }

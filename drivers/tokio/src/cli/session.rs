@@ -15,8 +15,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::args::{Change, Round};
 use super::exit::{Interrupted, cause};
-use super::game::plan::LOBBY;
 use super::outcome::{explain, print_doubt, send, wait_until_final};
+use super::output::hosting::LOBBY;
 use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
 use super::replay::Reply;

@@ -1,4 +1,4 @@
-//! Shell integration: hints that can be pasted as commands, the browser, completions and man pages.
+//! Commands in hints, written so that they can be pasted into the user's shell.
 
 use std::borrow::Cow;
 use std::env;
@@ -6,19 +6,14 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use anyhow::Context as _;
 use bitcraps_host::rescue;
 use bitcraps_protocol::time::BlockTime;
-use clap::CommandFactory as _;
-use clap_complete::Shell;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use super::args::Cli;
-use super::output::{Output, aside, file, write_stdout};
 use super::sys;
 
-const NAME: &str = "bitcraps";
+pub(crate) const NAME: &str = "bitcraps";
 
 /// The command prefix used in hints, including `--data-dir` if it was given.
 static COMMAND_PREFIX: OnceLock<String> = OnceLock::new();
@@ -119,43 +114,6 @@ fn quoted(path: &Path) -> String {
     sys::quote(&text).filter(|_| !text.contains(char::is_control)).unwrap_or_else(|| "DIR".into())
 }
 
-/// Opens a link in the default browser.
-pub(super) fn open_in_browser(link: &str) {
-    if let Err(error) = sys::open_link(link) {
-        aside(&format!("cannot open a browser ({error:#}); open the link yourself"));
-    }
-}
-
-pub(super) fn completions(shell: Shell) -> std::io::Result<()> {
-    // The generator panics if a write fails, as it does on a closed pipe.
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), NAME, &mut script);
-    write_stdout(&script)
-}
-
-pub(super) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
-    let Some(directory) = directory else {
-        return Ok(clap_mangen::Man::new(Cli::command()).render(&mut std::io::stdout())?);
-    };
-    let path = directory.display();
-    let mut command = Cli::command().disable_help_subcommand(true);
-    command.build();
-    std::fs::create_dir_all(&directory)
-        .and_then(|()| write_pages(&command, &directory))
-        .with_context(|| format!("cannot write man pages to {path}"))?;
-    Ok(output.words(&format!("man pages written to {path}"))?)
-}
-
-/// Writes the man pages of `command` and its subcommands.
-fn write_pages(command: &clap::Command, directory: &Path) -> std::io::Result<()> {
-    let page = clap_mangen::Man::new(command.clone());
-    let is_page = |start: &[u8]| file::has_marks(start, &[".", "\n.TH "]);
-    file::preserve(&directory.join(page.get_filename()), is_page);
-    page.generate_to(directory)?;
-    let mut visible = command.get_subcommands().filter(|command| !command.is_hide_set());
-    visible.try_for_each(|command| write_pages(command, directory))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -197,20 +155,5 @@ mod tests {
             std::os::unix::fs::symlink(own.path().join(NAME), empty.path().join(NAME)).unwrap();
             assert!(finds(&[&empty, &other]));
         }
-    }
-
-    #[test]
-    fn completions_and_man_pages_cover_every_command() {
-        for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
-            let mut text = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), NAME, &mut text);
-            let text = String::from_utf8(text).unwrap();
-            for command in Cli::command().get_subcommands() {
-                assert!(text.contains(command.get_name()), "{shell}: {}", command.get_name());
-            }
-        }
-        let directory = tempfile::tempdir().unwrap();
-        manual(Some(directory.path().join("man1")), Output { json: true, plain: false }).unwrap();
-        assert!(directory.path().join("man1/bitcraps-table-open.1").exists());
     }
 }

@@ -5,11 +5,10 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use anyhow::bail;
-use bitcraps_host::api::{CauseCode, Code, RequestError, TableSummary, table_named};
+use bitcraps_host::api::{CauseCode, Code, HostedTable, RequestError, TableSummary, table_named};
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use super::args::TableNames;
-use super::commands::hosting::table::find;
 use super::exit::Usage;
 use super::output::aside;
 
@@ -211,6 +210,19 @@ async fn seated<'a>(
 
 fn no_such_table(message: String) -> ClientError {
     RequestError::new(Code::BadRequest, CauseCode::NO_SUCH_TABLE, message).into()
+}
+
+/// Returns a table, or `None` if it is not open on this node.
+pub(crate) async fn find(client: &Client, table: u32) -> Result<Option<HostedTable>, ClientError> {
+    unless_closed(client.hosted_table(table).await)
+}
+
+/// Converts the error for a table that is not open to `None`.
+pub(crate) fn unless_closed<T>(response: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match response {
+        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
+        response => response.map(Some),
+    }
 }
 
 #[cfg(test)]

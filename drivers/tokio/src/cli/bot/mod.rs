@@ -16,15 +16,18 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use self::humans::Humans;
-use super::commands::hosting::table::find;
+use super::environment::entropy;
 use super::events::non_table_event;
 use super::game::tournament::line;
 use super::measure::Shared;
+use super::which_table::find;
 
 /// The polling interval while there are no events.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of bets per roll.
 const MAX_BETS: u64 = 3;
+/// The bots' delay before rolling when a user is watching.
+pub(super) const ROLL_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(super) struct Bot {
@@ -346,6 +349,25 @@ fn candidate(rng: &mut Rng, point: Option<u8>, mine: &[&str]) -> (String, u64) {
             (bet.to_owned(), amount)
         }
     }
+}
+
+/// Plays as a bot at a table with human players. Returns only if the node fails.
+pub(crate) async fn play_as_bot(client: Client, table: u32, humans: Humans) -> anyhow::Result<()> {
+    let bot = Bot {
+        client,
+        table,
+        rng: entropy()?,
+        humans,
+        roll_delay: ROLL_DELAY,
+        last_round: None,
+        measurements: Shared::default(),
+    };
+    let (_running, stop) = watch::channel(false);
+    Ok(bot.play(stop).await?)
+}
+
+pub(crate) fn bot_name(number: usize) -> String {
+    format!("bot-{number}")
 }
 
 #[cfg(test)]

@@ -6,4 +6,5 @@ pub(crate) mod hosting;
 pub(crate) mod network;
 pub(crate) mod operate;
 pub(crate) mod play;
+pub(crate) mod shell;
 pub(crate) mod start;

@@ -29,7 +29,7 @@ use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
 use crate::cli::bot::Bot;
 use crate::cli::bot::humans::Humans;
-use crate::cli::commands::network::entropy;
+use crate::cli::environment::entropy;
 use crate::cli::exit::sentence;
 use crate::cli::measure::Shared;
 use crate::cli::output::{Output, aside};

@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 use super::clients::initial_chips;
 use super::members::{Launch, Member};
 use crate::cli::args::{Dev, Fault};
-use crate::cli::commands::network::{entropy, now};
+use crate::cli::environment::{entropy, now};
 use crate::cli::exit::{Usage, sentence};
 use crate::cli::measure::Shared;
 use crate::cli::output::{aside, file};

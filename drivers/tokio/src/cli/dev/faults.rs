@@ -10,7 +10,7 @@ use super::cluster::Cluster;
 use super::power::Disks;
 use super::proxy::{Proxies, Separation};
 use crate::cli::args::{Dev, Fault};
-use crate::cli::commands::network::entropy;
+use crate::cli::environment::entropy;
 use crate::cli::output::quantity;
 
 pub(super) struct Injector {

@@ -18,16 +18,12 @@ use std::io;
 use std::time::Duration;
 
 use anyhow::bail;
-use bitcraps_tokio::api_client::Client;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use self::cluster::Cluster;
-use self::play::{Game, ROLL_DELAY};
+use self::play::Game;
 use super::args::{Dev, Fault};
-use super::bot::Bot;
-use super::bot::humans::Humans;
-use super::commands::network::entropy;
 use super::exit::Usage;
 use super::measure::Shared;
 use super::output::{self, Output};
@@ -70,25 +66,6 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     output.answer(&report, || report.words())?;
     stopped?;
     if succeeded { Ok(()) } else { bail!(report.problems.join("; ")) }
-}
-
-/// Plays as a bot at a table with human players. Returns only if the node fails.
-pub(crate) async fn play_as_bot(client: Client, table: u32, humans: Humans) -> anyhow::Result<()> {
-    let bot = Bot {
-        client,
-        table,
-        rng: entropy()?,
-        humans,
-        roll_delay: ROLL_DELAY,
-        last_round: None,
-        measurements: Shared::default(),
-    };
-    let (_running, stop) = watch::channel(false);
-    Ok(bot.play(stop).await?)
-}
-
-pub(crate) fn bot_name(number: usize) -> String {
-    format!("bot-{number}")
 }
 
 /// Returns a flag that the first request to stop sets. A later one exits immediately.

@@ -19,30 +19,28 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::bot_name;
 use super::cluster::Cluster;
 use super::report::{Figures, Report};
 use super::screen::Screen;
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
 use crate::cli::bot::humans::{Humans, Wait};
-use crate::cli::bot::{Bot, find_table};
+use crate::cli::bot::{Bot, ROLL_DELAY, bot_name, find_table};
+use crate::cli::browser::open_in_browser;
 use crate::cli::commands::account::receipt::{file_name, save};
-use crate::cli::commands::network::entropy;
+use crate::cli::environment::entropy;
 use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::measure::{Shared, binary_bytes, is_debug_build};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, aside, grouped, words};
-use crate::cli::shell::{open_in_browser, start};
+use crate::cli::shell::start;
 use crate::cli::sys::resident_bytes;
 
 const BANK: u64 = 500_000;
 const TABLE_NAME: &str = "bots";
 /// The chips given to the user, and attached to each printed ticket.
 const PLAY_CHIPS: u64 = 1_000;
-/// The bots' delay before rolling when a user is watching.
-pub(super) const ROLL_DELAY: Duration = Duration::from_secs(2);
 /// The time that people get to bet, as under the default rules. The bots' table has no window.
 const BETTING_TIME: Duration = Duration::from_secs(20);
 /// The interval for checking whether somebody has joined with the link.

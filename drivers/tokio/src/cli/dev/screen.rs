@@ -6,8 +6,8 @@ use bitcraps_host::api::TableView;
 use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 
-use super::bot_name;
 use super::cluster::Cluster;
+use crate::cli::bot::bot_name;
 use crate::cli::output::labels::{Labels, UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, Size, terminal_size, words, write_stdout};
 

@@ -8,9 +8,10 @@ use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use super::link::Link;
-use super::plan::{LOBBY, TOURNAMENT_REST, hold, is_tournament_resting};
+use super::plan::{TOURNAMENT_REST, hold, is_tournament_resting};
 use super::{honours, scores, tournament};
 use crate::cli::output::grouped;
+use crate::cli::output::hosting::LOBBY;
 use crate::cli::output::words::short;
 
 /// The condition of a night, which is also the key `night` of `status --json`.

@@ -1,16 +1,22 @@
 //! Finds the game, table or player that a command refers to.
 
+use std::time::Duration;
+
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::{CauseCode, Code, GameSummary, GameView, PersonView, parse_peer};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_tokio::api_client::{Client, ClientError};
+use tokio::time::timeout;
 
+use super::condition::Condition;
 use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::plain;
 use crate::cli::output::words::short;
 
 /// The maximum number of hosts that an error lists.
 const LISTED_HOSTS: usize = 5;
+/// The time that `status` waits for the game, which a light node must fetch from its peers.
+pub(super) const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An account that the user has named.
 pub(crate) struct Person {
@@ -143,6 +149,21 @@ pub(crate) fn default_host(games: &[GameSummary], own: &str) -> anyhow::Result<S
             Err(Usage(format!("there are {count} games: add --host, such as {hosts}")).into())
         }
     }
+}
+
+/// Returns the game that the account `own` hosts or has joined, and its night's condition, for
+/// commands that must work even if they cannot be fetched.
+pub(crate) async fn try_night(client: &Client, own: &str) -> Option<(GameView, Condition)> {
+    let game = timeout(STATUS_TIMEOUT, game(client, None)).await.ok()?.ok()?;
+    game.overall.players.iter().find(|row| row.player.peer == own)?;
+    let condition = timeout(STATUS_TIMEOUT, Condition::fetch(client, &game)).await;
+    let condition = condition.unwrap_or_else(|_| Condition::of(&game));
+    Some((game, condition))
+}
+
+/// Returns this account's game, for commands that must work even if it cannot be fetched.
+pub(crate) async fn try_hosted(client: &Client, own: &str) -> Option<GameView> {
+    timeout(STATUS_TIMEOUT, client.game(own)).await.ok()?.ok()
 }
 
 #[cfg(test)]

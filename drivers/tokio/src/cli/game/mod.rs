@@ -4,12 +4,14 @@
 pub(crate) mod condition;
 pub(crate) mod find;
 pub(crate) mod honours;
+pub(crate) mod invitation;
 mod link;
+pub(crate) mod operation;
 pub(crate) mod page;
 pub(crate) mod plan;
 pub(crate) mod room;
 pub(crate) mod scores;
-pub(crate) mod stored;
+pub(crate) mod standings;
 pub(crate) mod text;
 pub(crate) mod tournament;
 pub(crate) mod unseat;

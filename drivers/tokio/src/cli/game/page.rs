@@ -1,14 +1,10 @@
-//! The host's commands for the web page: key copies, their return, and the host link.
+//! The web page's part of a game, as text: key copies, requests for their return, and the host link.
 
-use bitcraps_host::api::{
-    HostLinkRequest, HostLinkView, KeyCopiesView, KeyReturnRequest, PersonView,
-};
+use bitcraps_host::api::{HostLinkView, KeyCopiesView, PersonView};
 use bitcraps_tokio::api_client::Client;
 
-use crate::cli::commands::hosting;
+use super::find;
 use crate::cli::output::labels;
-use crate::cli::output::qr::Qr;
-use crate::cli::session::Session;
 
 /// The next step if the file of key copies is damaged.
 pub(crate) const REPAIR: &str = "stop the node, and restore the file or delete its damaged lines; \
@@ -16,46 +12,6 @@ pub(crate) const REPAIR: &str = "stop the node, and restore the file or delete i
 
 /// The number of requests for keys that are listed. Anybody can make one.
 const MAX_LISTED: usize = 5;
-
-pub(crate) async fn return_key(
-    session: &Session,
-    player: String,
-    code: Vec<String>,
-) -> anyhow::Result<()> {
-    let player =
-        session.client.return_key(&KeyReturnRequest { player, code: code.concat() }).await?;
-    session.output.answer(&player, || {
-        format!(
-            "approved; the page has two minutes to collect the key of {}. If it shows another code \
-             by now, enter that one",
-            player.called
-        )
-    })
-}
-
-pub(crate) async fn key_copies(session: &Session, switch: Option<String>) -> anyhow::Result<()> {
-    let copies = match switch {
-        Some(switch) => session.client.set_key_copies(switch == "on").await?,
-        None => session.client.key_copies().await?,
-    };
-    session.output.answer(&copies, || {
-        let names: Vec<&str> = copies.players.iter().map(|it| it.called.as_str()).collect();
-        let names = if names.is_empty() { "nobody".into() } else { names.join(", ") };
-        let state = if copies.enabled { "on" } else { "off" };
-        let text = format!("new key copies are {state}; stored for: {names}\n{}", notices(&copies));
-        text.trim_end().to_owned()
-    })
-}
-
-pub(crate) async fn host_link(session: &Session, new: bool, remote: bool) -> anyhow::Result<()> {
-    let view = session.client.host_link(&HostLinkRequest { new_link: new, remote }).await?;
-    if let Some((page, secret)) =
-        view.link.split_once('#').filter(|_| remote && !session.output.json)
-    {
-        Qr::of_ticket(Some(page), secret)?.show();
-    }
-    session.output.answer(&view, || describe_link(&view))
-}
 
 /// Presents the host link, with its risks.
 pub(crate) fn describe_link(view: &HostLinkView) -> String {
@@ -77,10 +33,10 @@ pub(crate) async fn status(client: &Client) -> String {
 
 /// Returns the key copies, for commands that must work while the node is stuck.
 pub(crate) async fn try_key_copies(client: &Client) -> Option<KeyCopiesView> {
-    tokio::time::timeout(hosting::game::STATUS_TIMEOUT, client.key_copies()).await.ok()?.ok()
+    tokio::time::timeout(find::STATUS_TIMEOUT, client.key_copies()).await.ok()?.ok()
 }
 
-fn notices(copies: &KeyCopiesView) -> String {
+pub(crate) fn notices(copies: &KeyCopiesView) -> String {
     let requests = copies.waiting.iter().map(|player| request(player, "run: bitcraps game"));
     let more = copies.waiting.len().saturating_sub(MAX_LISTED);
     let more = (more > 0).then(|| format!("further requests for players' chips: {more}"));

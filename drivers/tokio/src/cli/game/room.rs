@@ -1,32 +1,18 @@
-//! A game at its member limit: the advice that every command gives, and `game forget --absent`.
+//! A game at its member limit: the advice that every command gives.
 
-use anyhow::ensure;
-use bitcraps_host::api::{Cause, CauseCode, GameView, OperationRequest, RankView, TransactionView};
+use bitcraps_host::api::{Cause, GameView, RankView};
 use bitcraps_protocol::chain::game::{GameRejection, MEMBERS};
 use bitcraps_tokio::api_client::ClientError;
-use serde::Serialize;
 
 use super::find;
-use crate::cli::args::Change;
-use crate::cli::commands::hosting;
-use crate::cli::exit::refusal;
 use crate::cli::output::{aside, quantity};
-use crate::cli::replay::Reply;
 use crate::cli::session::Session;
 
 const NEXT_STEP: &str = "to make room, run: bitcraps game forget --absent";
-const NEXT_STEP_BY_NAME: &str = "to make room, run: bitcraps game forget PLAYER";
+pub(crate) const NEXT_STEP_BY_NAME: &str = "to make room, run: bitcraps game forget PLAYER";
 
 const EFFECTS: &str = "Forgotten members keep their chips, but leave the standings. If they come \
                        back, they join as new players, and the link pays them another buy-in.";
-
-/// The JSON result of `game forget --absent`.
-#[derive(Serialize)]
-struct Forgetting<'a> {
-    members: &'a [&'a RankView],
-    /// One for each member; empty without `--yes`.
-    transactions: Vec<Reply<TransactionView>>,
-}
 
 /// Describes a game that is full or nearly full.
 pub(crate) fn state(game: &GameView) -> Option<String> {
@@ -67,47 +53,15 @@ pub(crate) async fn explain(session: &Session, mut error: anyhow::Error) -> anyh
     error
 }
 
-/// Lists the `count` members who have been away longest, and forgets them if `is_confirmed`.
-pub(crate) async fn forget_absent(
-    session: &Session,
-    count: Option<u8>,
-    is_confirmed: bool,
-    change: Change,
-) -> anyhow::Result<()> {
-    let game = find::hosted(&session.client).await?;
-    let members = longest_absent(&game, count.map_or(GameView::MIN_ROOM, usize::from));
-    ensure!(
-        !members.is_empty(),
-        refusal(CauseCode::NOT_ABSENT, format!("no member is absent tonight; {NEXT_STEP_BY_NAME}"))
-    );
-    let mut view = Forgetting { members: &members, transactions: Vec::new() };
-    if !is_confirmed {
-        return session.output.answer(&view, || proposal(&members));
-    }
-    for member in &members {
-        let forget = OperationRequest::Forget { player: member.player.peer.clone() };
-        let sent = session.submit(forget, change.clone()).await?.map(|played| played.transaction);
-        session
-            .output
-            .words(&hosting::game::outcome(&sent.view, forgotten(&member.player.called)))?;
-        view.transactions.push(sent);
-    }
-    if session.output.json { session.output.answer(&view, String::new) } else { Ok(()) }
-}
-
-pub(crate) fn forgotten(label: &str) -> String {
-    format!("dropped {label} from the standings; they keep their chips")
-}
-
 fn next_step(game: &GameView) -> &'static str {
     if game.absent().is_empty() { NEXT_STEP_BY_NAME } else { NEXT_STEP }
 }
 
-fn longest_absent(game: &GameView, count: usize) -> Vec<&RankView> {
+pub(crate) fn longest_absent(game: &GameView, count: usize) -> Vec<&RankView> {
     game.absent().into_iter().take(count).collect()
 }
 
-fn proposal(members: &[&RankView]) -> String {
+pub(crate) fn proposal(members: &[&RankView]) -> String {
     let row = |member: &&RankView| {
         let night = member.last_night.unwrap_or_default();
         let chips = quantity(member.chips, "chip");

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::condition::Condition;
-use super::room;
+use super::{room, tournament};
 use crate::cli::output::{grouped, plain, quantity};
 
 /// Describes a game. Its host also sees the commands that answer requests.
@@ -133,4 +133,22 @@ fn list<'a>(labels: impl Iterator<Item = &'a String>) -> String {
 /// Formats a labelled line, or nothing if `value` is empty.
 pub(crate) fn line(label: &str, value: &str) -> String {
     if value.is_empty() { String::new() } else { format!("{label:<9} {value}\n") }
+}
+
+/// Returns the lines of `status` about a night: for a guest with their chips, and for the host with
+/// the open requests.
+pub(crate) fn status(game: &GameView, condition: &Condition, own: &str) -> String {
+    let is_host = game.host.peer == own;
+    let state = if game.table_name.is_some() { "" } else { ", closed" };
+    let place = format!("{} of {}, at table {}{state}", game.night, game.host.called, game.table);
+    let rest = if is_host {
+        requests(game, true)
+    } else {
+        let chips = chips(game, own).map(grouped);
+        let score = game.tournament().and_then(|tournament| tournament.score(own));
+        let score = score.map(|it| tournament::score(it.score));
+        let rows = [("chips", chips), ("score", score)];
+        rows.map(|(label, value)| line(label, &value.unwrap_or_default())).concat()
+    };
+    [line("night", &place), night(condition, is_host), rest].concat()
 }

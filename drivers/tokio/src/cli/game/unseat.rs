@@ -11,10 +11,10 @@ use bitcraps_tokio::api_client::Client;
 use tokio::time::{Instant, sleep};
 
 use crate::cli::exit::refusal;
-use crate::cli::night::start::{RETRIES, execute, found};
 use crate::cli::outcome::wait_until_final;
 use crate::cli::output::aside;
 use crate::cli::output::labels::label;
+use crate::cli::requests::{RETRIES, execute, found};
 
 /// The time after which [`unseat`] stops waiting for a roll to end.
 const TIMEOUT: Duration = Duration::from_secs(120);

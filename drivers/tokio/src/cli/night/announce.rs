@@ -10,7 +10,7 @@ use bitcraps_host::api::{
     CauseCode, Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
     ShortCodeView, TrustView,
 };
-use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::runtime::Running;
 use serde::Serialize;
 
@@ -18,12 +18,12 @@ use self::bluetooth::BluetoothInvitation;
 use self::layout::{INDENT, Layout};
 use super::{reach, start};
 use crate::cli::args::parse_length;
-use crate::cli::commands::hosting::invite;
 use crate::cli::exit::refusal;
-use crate::cli::game;
 use crate::cli::game::condition::Condition;
+use crate::cli::game::{self, invitation};
 use crate::cli::output::qr::Qr;
 use crate::cli::output::{aside, plain, quantity};
+use crate::cli::requests;
 use crate::cli::session::Session;
 
 /// The background that the console's `help` prints after the commands.
@@ -82,7 +82,7 @@ pub(crate) async fn announce(
     is_new: bool,
     with_qr: bool,
 ) -> anyhow::Result<Option<String>> {
-    let client = session.client.with_retries(start::RETRIES);
+    let client = session.client.with_retries(requests::RETRIES);
     let page = running.current_link_page();
     let page = page.as_deref();
     let status = client.status().await?;
@@ -95,7 +95,7 @@ pub(crate) async fn announce(
             "there is no link yet, because the night has not started"
         )
     );
-    let current = start::found(client.current_invitation().await)?;
+    let current = requests::found(client.current_invitation().await)?;
     let short_code = current.as_ref().and_then(|current| current.short_code.clone());
     let invitation = current.map(|current| current.invitation);
     let ticket = invitation.as_ref().map(|invitation| invitation.ticket.clone());
@@ -172,10 +172,10 @@ pub(crate) async fn announce(
 /// Replaces a link that still admits players although its secret is lost, as after the restore of an
 /// old backup. Otherwise the host could neither show it nor know that it is open.
 pub(crate) async fn replace_lost_link(session: &Session, running: &Running) -> anyhow::Result<()> {
-    let client = session.client.with_retries(start::RETRIES);
+    let client = session.client.with_retries(requests::RETRIES);
     let game = client.game(&running.address().peer.to_string()).await?;
     let is_open = game.invitation.is_some_and(|it| !it.revoked && !it.expired);
-    if !is_open || start::found(client.current_invitation().await)?.is_some() {
+    if !is_open || requests::found(client.current_invitation().await)?.is_some() {
         return Ok(());
     }
     match start::renew_link(&client, &GroupRenewal::default()).await {
@@ -186,11 +186,6 @@ pub(crate) async fn replace_lost_link(session: &Session, running: &Running) -> a
         Err(error) => aside(&format!("warning: cannot replace the link: {error}")),
     }
     Ok(())
-}
-
-/// Returns the short code of the invitation that this node is known to have, if there is one.
-pub(crate) async fn short_code(client: &Client) -> Option<ShortCodeView> {
-    client.current_invitation().await.ok()?.short_code
 }
 
 /// Returns the text above the QR code. The private link comes early, so that it has scrolled away
@@ -217,7 +212,7 @@ fn details(
         None => lines.extend(serves_page.then(|| NO_LOCAL_LINK.into())),
     }
     if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
-        lines.push(invite::terms(invitation));
+        lines.push(invitation::terms(invitation));
         lines.push(format!("Send this link to the whole group:\n\n{INDENT}{link}\n"));
     }
     lines

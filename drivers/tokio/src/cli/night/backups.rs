@@ -12,7 +12,7 @@ use bitcraps_tokio::config::{Settings, Source};
 use bitcraps_tokio::data_dir::DataDir;
 
 use super::bots;
-use crate::cli::game::stored;
+use crate::cli::game::standings::stored;
 use crate::cli::output::aside;
 use crate::cli::restore::advice;
 use crate::cli::shell;

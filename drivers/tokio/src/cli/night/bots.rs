@@ -15,12 +15,12 @@ use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{sleep, timeout};
 
-use super::start::execute;
+use crate::cli::bot;
 use crate::cli::bot::humans::{Humans, Wait};
-use crate::cli::commands::operate::key::load_or_create;
-use crate::cli::dev;
 use crate::cli::exit::{Stopped, cause, sentence};
+use crate::cli::keys::load_or_create;
 use crate::cli::output::aside;
+use crate::cli::requests::execute;
 use crate::cli::restore::reset::reset;
 
 /// The directory of the bots' nodes, inside the host's.
@@ -125,7 +125,7 @@ fn prepare(home: &DataDir, number: u8) -> anyhow::Result<(DataDir, String)> {
 
 /// Runs a bot whenever it is wanted, until it fails for another reason than the disk.
 async fn serve(mut seat: Seat, home: DataDir, number: u8) {
-    let (name, mut delay) = (dev::bot_name(number.into()), FIRST_DELAY);
+    let (name, mut delay) = (bot::bot_name(number.into()), FIRST_DELAY);
     while seat.wanted.wait_for(|wanted| wanted.count >= number).await.is_ok() {
         let started = Instant::now();
         let played = async { run(&seat, &introduce(&seat, &home, number).await?, number).await };
@@ -159,7 +159,7 @@ async fn run(seat: &Seat, data_dir: &DataDir, number: u8) -> anyhow::Result<()> 
     // The bots belong to the host, who chose to restore the game.
     let stopped = data_dir.clone();
     spawn_blocking(move || reset(&stopped, false)).await??;
-    let name = dev::bot_name(number.into());
+    let name = bot::bot_name(number.into());
     aside(&format!("{name} now follows the restored game; no action is needed"));
     run_node(seat, data_dir, number).await
 }
@@ -223,10 +223,10 @@ async fn play(
         sleep(POLL_INTERVAL).await;
     }
     if account.nonce == 0 {
-        let rename = OperationRequest::SetName { name: dev::bot_name(number.into()) };
+        let rename = OperationRequest::SetName { name: bot::bot_name(number.into()) };
         execute(&client.with_retries(u32::MAX), rename).await?;
     }
-    dev::play_as_bot(client.clone(), table, seat.humans.clone()).await
+    bot::play_as_bot(client.clone(), table, seat.humans.clone()).await
 }
 
 /// Gives up the bot's seat. The house plays out its contract bets.

@@ -13,8 +13,8 @@ use tokio::time::sleep;
 
 use super::backups;
 use super::director::say;
-use crate::cli::commands::hosting::standings::{self, Period};
 use crate::cli::game::scores;
+use crate::cli::game::standings::{self, Period};
 use crate::cli::output::aside;
 use crate::cli::output::labels::Labels;
 use crate::cli::session::Session;

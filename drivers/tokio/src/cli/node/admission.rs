@@ -24,7 +24,7 @@ const SEARCHING: &str = "searching for the game over Bluetooth, for up to two mi
 
 /// Returns the ticket that `text` stands for, and its genesis if that is in `file` or came with it.
 /// A code turns Bluetooth on. Nothing is stored.
-pub(super) async fn resolve(
+pub(crate) async fn resolve(
     config: &mut Settings,
     text: &str,
     file: Option<&Path>,
@@ -76,7 +76,7 @@ async fn redeem(
 
 /// Fetches the genesis from the nodes in the settings and in the ticket, or else over Bluetooth. It
 /// stores nothing, so a failed join leaves no gateway behind for later starts to contact.
-pub(super) async fn fetch(
+pub(crate) async fn fetch(
     config: &Settings,
     data_dir: &DataDir,
     routed: &RoutedTicket,

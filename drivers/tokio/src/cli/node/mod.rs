@@ -1,6 +1,7 @@
-//! `node`, `join` and `relay`: run a node until it receives a signal.
+//! Runs a node in this process for `node`, `join`, `relay` and `host`: its start, the report that
+//! it is ready, and its stop.
 
-mod admission;
+pub(crate) mod admission;
 mod arrival;
 pub(crate) mod founding;
 pub(crate) mod metrics;
@@ -10,32 +11,26 @@ pub(crate) mod validators;
 use std::pin::pin;
 use std::time::Duration;
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{RadioOffer, TrustView, apply_on_start};
+use bitcraps_host::api::TrustView;
 use bitcraps_host::gateway::Routes;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::net::tcp::Limits;
 use bitcraps_host::rescue::{Start, clear_acceptance};
-use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::internet::Via;
 use bitcraps_tokio::runtime::{Claim, Identity, Running};
-use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
 use bitcraps_tokio::web::fingerprint;
-use jiff::Timestamp;
 use serde::Serialize;
 use tokio::time::timeout;
 
 use self::arrival::Arrival;
-use super::args::{Join, JoinAs, NodeArgs};
-use super::commands::operate::key;
-use super::exit::{Stopped, Usage};
+use super::exit::Stopped;
+use super::keys;
 use super::output::words::short;
-use super::output::{Output, aside, quantity};
-use super::restore::reset::reset;
+use super::output::{Output, abstention, aside, quantity};
 use super::restore::{advice, backup_wait};
 use super::sys::{Signals, supervisor};
 
@@ -65,87 +60,8 @@ struct Ready {
     trust: Option<TrustView>,
 }
 
-pub(crate) async fn run(
-    config: Settings,
-    arguments: NodeArgs,
-    output: Output,
-) -> anyhow::Result<()> {
-    let data_dir = DataDir::new(&config.data_dir.value);
-    if let Some(path) = &arguments.genesis {
-        founding::adopt(&data_dir, path)?;
-    }
-    if let Some(path) = &arguments.network_key {
-        data_dir.adopt_key_in(path)?;
-    }
-    serve(config, arguments.accept_lost_journal, None, output, |_| {}).await
-}
-
-pub(crate) async fn join(
-    mut config: Settings,
-    JoinAs { join: arguments, name, validate, genesis }: JoinAs,
-    output: Output,
-) -> anyhow::Result<()> {
-    if validate {
-        validators::check_settings(&config)?;
-    }
-    let (routed, genesis) =
-        admission::resolve(&mut config, &arguments.ticket, genesis.as_deref()).await?;
-    let RoutedTicket { invitation, pass, routes } = routed.clone();
-    let ticket = &invitation.ticket;
-    let data_dir = DataDir::new(&config.data_dir.value);
-    data_dir.check_network(ticket.network)?;
-    output.words(&format!("joining \"{}\" ({})", ticket.name, ticket.network.short()))?;
-    let is_new = !data_dir.has_genesis();
-    if is_new {
-        let genesis = match genesis {
-            Some(genesis) => genesis,
-            None => admission::fetch(&config, &data_dir, &routed).await?,
-        };
-        data_dir.adopt(&genesis)?;
-        if let Some(inherited) = genesis.inheritance() {
-            aside(&format!(
-                "note: this network claims to continue {}. Your chips from there belong to your \
-                 old key: see `bitcraps network successor --help`",
-                inherited.network.short()
-            ));
-        }
-    }
-    let group = pass.map(|pass| GroupTicket { invitation: invitation.clone(), pass });
-    let accept = || match &group {
-        Some(group) => data_dir.accept_group(group),
-        None => data_dir.accept_invitation(&invitation),
-    };
-    accept()?;
-    accept_routes(&data_dir, &routes)?;
-    if config.bluetooth.value && group.is_some() {
-        RadioOffer::store_ticket(&data_dir, &routed)?;
-    }
-    if let Some(table) = ticket.table {
-        output.words(&format!(
-            "you are invited to table {0}; play there with: bitcraps play {0}",
-            table.0
-        ))?;
-    }
-    if validate {
-        apply_on_start(&data_dir)?;
-    }
-    let started_ms = Timestamp::now().as_millisecond().cast_unsigned();
-    let mut handle = None;
-    let on_start = |running: &Running| handle = Some(running.handle().clone());
-    let served = serve(config.clone(), false, name.clone(), output, on_start).await;
-    // Blocks from before its start have nothing of this player's, and their sender keeps them.
-    let is_unused = handle.is_some_and(|it| it.status().time.as_millis() < started_ms);
-    if !(is_new && is_unused && old_branch::is_marked(data_dir.directory())) {
-        return served;
-    }
-    aside("note: a peer has sent blocks that the game's host no longer has; joining again");
-    reset(&data_dir, false)?;
-    accept()?;
-    serve(config, false, name, output, |_| {}).await
-}
-
 /// Stores a ticket's gateways and nodes for this and later starts.
-fn accept_routes(data_dir: &DataDir, routes: &Routes) -> anyhow::Result<()> {
+pub(crate) fn accept_routes(data_dir: &DataDir, routes: &Routes) -> anyhow::Result<()> {
     Via::accept(&routes.gateways, data_dir)?;
     // A dial tries a key at every gateway.
     for peer in routes.iroh_endpoints().filter(|it| Some(&it.gateway) == routes.gateways.first()) {
@@ -154,57 +70,8 @@ fn accept_routes(data_dir: &DataDir, routes: &Routes) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn read(arguments: &Join) -> Result<RoutedTicket, Usage> {
-    arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
-}
-
-pub(crate) async fn relay(
-    mut config: Settings,
-    arguments: Join,
-    output: Output,
-) -> anyhow::Result<()> {
-    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
-    let ticket = invitation.ticket;
-    let data_dir = DataDir::new(&config.data_dir.value);
-    if data_dir.has_genesis() {
-        let directory = data_dir.directory().display();
-        let text =
-            format!("{directory} belongs to a node; choose another --data-dir for the relay");
-        return Err(Usage(text).into());
-    }
-    if ticket.key.is_some() || ticket.voucher.is_some() || pass.is_some() {
-        aside(
-            "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
-             Create a relay ticket with: bitcraps invite --relay",
-        );
-    }
-    if !config.plugins.value.is_empty() {
-        aside("warning: relays do not run plugins");
-    }
-    let for_relay = Ticket { key: None, voucher: None, ..ticket };
-    data_dir.accept(&for_relay)?;
-    accept_routes(&data_dir, &routes)?;
-    let mut signals = Signals::new()?;
-    config.choose_port(&data_dir);
-    let passphrase = key::passphrase(&data_dir)?;
-    let (identity, _) = key::load_or_create(&data_dir, passphrase.as_ref())?;
-    Limits::reserve_files(&config);
-    let running = Running::launch_relay(&config, &for_relay, identity).await?;
-    print_ready(&running, output)?;
-    tokio::select! {
-        exit = running.ended() => check_exit(exit, running.handle())?,
-        () = supervisor::watch(running.handle().clone()) => {}
-        () = signals.recv() => {}
-    }
-    supervisor::notify_stopping();
-    let carried = running.handle().status().relay.map_or(0, |relay| relay.carried);
-    let printed = output.words(&format!("stopping; relayed {}", counted(carried, "message")));
-    stop(running).await?;
-    Ok(printed?)
-}
-
 /// Runs the node until it receives a signal or halts.
-async fn serve(
+pub(crate) async fn serve(
     config: Settings,
     accept_lost_journal: bool,
     name: Option<String>,
@@ -237,8 +104,8 @@ pub(crate) async fn serve_with(
     let data_dir = DataDir::new(&config.data_dir.value);
     advice::check_move(&config)?;
     config.choose_port(&data_dir);
-    let passphrase = key::passphrase(&data_dir)?;
-    let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
+    let passphrase = keys::passphrase(&data_dir)?;
+    let (identity, created) = keys::load_or_create(&data_dir, passphrase.as_ref())?;
     if created {
         let directory = data_dir.directory().display();
         output.words(&format!("created an identity in {directory}: {}", identity.address()))?;
@@ -294,7 +161,7 @@ pub(crate) fn warn_if_abstaining(running: &Running) {
     let reason = match running.handle().standing().abstention {
         None => return,
         Some(cause @ Abstention::JournalLost) => {
-            advice::lost_journal(cause.reason(), status.validators, status.height.0)
+            abstention::lost_journal(cause.reason(), status.validators, status.height.0)
         }
         Some(cause) => cause.reason().into(),
     };
@@ -302,14 +169,14 @@ pub(crate) fn warn_if_abstaining(running: &Running) {
 }
 
 /// Stops the node before a supervisor would kill it.
-async fn stop(running: Running) -> anyhow::Result<()> {
+pub(crate) async fn stop(running: Running) -> anyhow::Result<()> {
     let handle = running.handle().clone();
     let exit = stop_wait::stop(running).await?;
     Ok(check_exit(exit, &handle)?)
 }
 
 /// Fails unless the node behind `handle` stopped on request.
-fn check_exit(exit: Exit, handle: &Handle) -> Result<(), Stopped> {
+pub(crate) fn check_exit(exit: Exit, handle: &Handle) -> Result<(), Stopped> {
     let cause = handle.halted().map(|halt| halt.cause.into());
     Stopped::check(exit).map_err(|stopped| stopped.because(cause))
 }
@@ -368,7 +235,7 @@ async fn take_chips(running: &Running, output: Output) {
 }
 
 /// Reports that the node is ready, and returns the trust assumptions that it printed.
-fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<TrustView>> {
+pub(crate) fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<TrustView>> {
     let status = running.handle().status();
     let ready = Ready {
         ready: true,

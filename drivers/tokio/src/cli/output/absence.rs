@@ -4,9 +4,8 @@ use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
 use bitcraps_tokio::api_client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 
-use super::grouped;
 use super::labels::Labels;
-use crate::cli::restore::advice;
+use super::{abstention, grouped};
 
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
@@ -71,7 +70,7 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     let own_trouble = status.halted.is_some() || status.abstains.is_some();
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
     if needed == 0 || own_trouble || is_left_out {
-        return advice::abstention(&status.waiting_for, view);
+        return abstention::abstention(&status.waiting_for, view);
     }
     let name = |away: &AwayView| {
         format!(

@@ -8,6 +8,7 @@ use super::seat::{name, who};
 
 /// The maximum number of players named in a list; the rest are counted.
 const NAMED: usize = 3;
+pub(crate) const LOBBY: &str = "waiting in the lobby until the host says that everybody is in";
 
 /// Returns a table's state for a list, if it is not simply open.
 pub(crate) const fn state(table: &HostedSummary) -> Option<&'static str> {

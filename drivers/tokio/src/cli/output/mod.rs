@@ -2,6 +2,7 @@
 //! here is sanitized, because it may contain users' text.
 
 pub(crate) mod absence;
+pub(crate) mod abstention;
 pub(crate) mod chat;
 pub(crate) mod diagnosis;
 pub(crate) mod dice_wait;

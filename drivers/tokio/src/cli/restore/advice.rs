@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use bitcraps_host::Identity;
-use bitcraps_host::api::{CauseCode, CheckView, Code, ConditionView, RequestError};
+use bitcraps_host::api::{CauseCode, CheckView, Code, RequestError};
 use bitcraps_host::backup::Target;
 use bitcraps_host::config::Source;
 use bitcraps_host::identity::IdentityError;
@@ -16,15 +16,14 @@ use bitcraps_host::rescue::{
     Diagnosis, Guide, Key, Move, Notice, Problem, Refusal, Start, is_game,
 };
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::backup::{target, unix_seconds};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 
 use super::backup_wait;
-use crate::cli::commands::operate::key;
 use crate::cli::exit::{Unsafe, Usage, cause, sentence};
+use crate::cli::keys;
 use crate::cli::output::aside;
 use crate::cli::shell;
 use crate::cli::suspended::Suspended;
@@ -131,7 +130,7 @@ pub(crate) fn if_stopped(config: &Settings) -> Option<Notice> {
         return None;
     }
     let outside = Identity::outside(home).ok()?;
-    let passphrase = key::unattended_passphrase(&DataDir::new(home)).ok().flatten();
+    let passphrase = keys::unattended_passphrase(&DataDir::new(home)).ok().flatten();
     let identity = Identity::load(home, passphrase.as_ref()).ok().flatten();
     let key = match (&identity, outside) {
         (Some(identity), _) => Key::Open(&identity.keypair),
@@ -283,22 +282,8 @@ pub(crate) fn without_hint(damage: &str) -> String {
     damage.replace(&format!(". {REPAIR_ADVICE}"), "")
 }
 
-/// Corrects the core's advice in `text` for a validator that abstains with
-/// [`Abstention::JournalLost`]. The core knows no backups, and its flag would make a sole validator
-/// without blocks begin again from genesis.
-pub(crate) fn lost_journal(text: &str, validators: u16, height: u64) -> String {
-    if validators > 1 || height > 0 {
-        return text.to_owned();
-    }
-    let advice = "its journal was lost, and it has no blocks. Unless other nodes send them, stop \
-                  it, and get the next step with: bitcraps status";
-    text.replace(Abstention::JournalLost.reason(), advice)
-}
-
-/// Corrects the core's advice in `text`, which describes the node that has `condition`.
-pub(crate) fn abstention(text: &str, condition: &ConditionView) -> String {
-    match condition.abstains_for(Abstention::JournalLost) {
-        true => lost_journal(text, condition.status.validators, condition.status.height),
-        false => text.to_owned(),
-    }
+/// Loads the identity. If there is none, the error says what to do next.
+pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
+    let loaded = Identity::load(data_dir.directory(), keys::passphrase(data_dir)?.as_ref())?;
+    loaded.ok_or_else(|| Usage(guide(data_dir).missing_identity().to_string()).into())
 }

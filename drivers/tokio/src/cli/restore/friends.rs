@@ -30,7 +30,7 @@ use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::cli::commands::network::now;
+use crate::cli::environment::now;
 use crate::cli::exit::{Stopped, Unsafe, Usage, sentence};
 use crate::cli::output::{aside, grouped, plain};
 use crate::cli::shell;

@@ -1,4 +1,4 @@
-//! `store reset`: sets a node's chain aside, so that it can follow a game that was restored from a
+//! Sets a node's chain aside, so that it can follow a game that was restored from a
 //! backup. It deletes nothing.
 
 use anyhow::{Context as _, bail};
@@ -12,7 +12,6 @@ use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
 use crate::cli::exit::Unsafe;
-use crate::cli::output::{Output, quantity};
 
 /// The files besides the journal that depend on the old branch. `idempotency-keys` stays, so that a
 /// retry cannot repeat a payment that survived the restore.
@@ -23,33 +22,12 @@ const FILES: [&str; 7] =
 #[derive(Debug, Serialize)]
 pub(crate) struct Reset {
     /// The number of blocks that are set aside.
-    blocks: u64,
+    pub(crate) blocks: u64,
     /// The other files that are set aside.
     files: Vec<&'static str>,
     /// The directory that receives them; `None` if there is nothing to set aside.
-    aside: Option<String>,
+    pub(crate) aside: Option<String>,
     changed: bool,
-}
-
-pub(crate) fn run(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<()> {
-    let reset = reset(data_dir, dry_run)?;
-    output.answer(&reset, || {
-        let Some(aside) = &reset.aside else {
-            return "this node has no stored chain; nothing was changed".into();
-        };
-        let what = match reset.blocks {
-            0 => "this node's position in the chain".to_owned(),
-            1 => "1 block".to_owned(),
-            blocks => quantity(blocks, "block"),
-        };
-        if dry_run {
-            return format!("would set aside {what} in {aside}");
-        }
-        format!(
-            "set aside {what} in {aside}; your key is unchanged\nStart the node again. If you are \
-             no longer in the game, use the host's link: bitcraps join LINK"
-        )
-    })
 }
 
 /// Sets the chain of a stopped node aside.

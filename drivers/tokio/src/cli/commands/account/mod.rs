@@ -1,7 +1,8 @@
-//! `balance`, `transfer` and `name`.
+//! The group Account. This file has `balance`, `transfer`, `transaction` and `name`.
 
 pub(crate) mod cancel;
 pub(crate) mod history;
+pub(crate) mod rebuy;
 pub(crate) mod receipt;
 
 use bitcraps_host::api::{OperationRequest, names, parse_peer};

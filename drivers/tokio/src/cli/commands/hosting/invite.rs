@@ -2,21 +2,20 @@
 
 use bitcraps_host::api::{GroupInvitationView, GroupRenewal, InvitationRequest};
 use bitcraps_tokio::api_client::Client;
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use serde::Serialize;
 
-use super::game;
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
-use crate::cli::game::room;
+use crate::cli::game::invitation::{self, approval, terms};
+use crate::cli::game::{find, room};
 use crate::cli::night::announce::bluetooth::BluetoothInvitation;
-use crate::cli::night::start::{self, plan};
-use crate::cli::night::{announce, reach};
+use crate::cli::night::reach;
+use crate::cli::night::start::plan;
 use crate::cli::outcome::explain;
 use crate::cli::output::qr::Qr;
-use crate::cli::output::{aside, grouped, quantity};
+use crate::cli::output::{aside, grouped};
 use crate::cli::replay::Reply;
+use crate::cli::requests;
 use crate::cli::session::Session;
 
 /// The number of retries while another renewal is in progress.
@@ -41,7 +40,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     if invite.group {
         let invitation = renew(&session.client, &invite).await?;
         aside(&terms(&invitation.view));
-        if link && let Some(short) = announce::short_code(&session.client).await {
+        if link && let Some(short) = invitation::short_code(&session.client).await {
             aside(&format!("on the same Wi-Fi, open {} and type {}", short.address, short.code));
         }
         let has_radio = session.client.condition().await.is_ok_and(|it| it.bluetooth.is_some());
@@ -99,7 +98,7 @@ pub(crate) async fn renew(
     let reply = Reply::of(&keyed, keyed.with_retries(BUSY_RETRIES).renew_group(&renewal).await)?;
     let invitation = &reply.view;
     // The link is renewed even if this query fails.
-    let obstacles = match start::found(client.table(invitation.table).await) {
+    let obstacles = match requests::found(client.table(invitation.table).await) {
         Ok(Some(table)) => {
             let players = u64::from(invitation.places) + table.seats.len() as u64;
             plan::obstacles(invitation.buy_in, players, &table.rules, table.bank)
@@ -112,34 +111,11 @@ pub(crate) async fn renew(
     obstacles.iter().for_each(|obstacle| aside(&format!("warning: {obstacle}")));
     if let Ok(status) = client.status().await
         && let Some(advice) =
-            game::try_hosted(client, &status.peer).await.as_ref().and_then(room::advice)
+            find::try_hosted(client, &status.peer).await.as_ref().and_then(room::advice)
     {
         aside(&format!("warning: {advice}"));
     }
     Ok(reply)
-}
-
-/// Returns the choice that `--approve` or `--no-approve` makes, if either is given.
-pub(crate) fn approval(approve: bool, no_approve: bool) -> Option<bool> {
-    (approve || no_approve).then_some(approve)
-}
-
-/// Describes a group invitation's terms and budget.
-pub(crate) fn terms(invitation: &GroupInvitationView) -> String {
-    let GroupInvitationView { table, buy_in, places, budget, expires_ms, .. } = *invitation;
-    let expires =
-        i64::try_from(expires_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let expires = expires.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
-    format!(
-        "{} link admits up to {places} new {} to table {table} until {}{}\n\
-         each gets {} once; a leaked link costs at most {}",
-        if invitation.is_new_link { "this new" } else { "the" },
-        if places == 1 { "player" } else { "players" },
-        expires.strftime("%Y-%m-%d %H:%M"),
-        if invitation.needs_approval { ", with your approval" } else { "" },
-        quantity(buy_in, "chip"),
-        quantity(budget, "chip")
-    )
 }
 
 fn print(

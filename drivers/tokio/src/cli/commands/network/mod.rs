@@ -5,12 +5,12 @@ pub(crate) mod export_page;
 #[cfg(feature = "internet")]
 pub(crate) mod gateway;
 pub(crate) mod nearby;
+pub(crate) mod relay;
 pub(super) mod rotate;
 mod successor;
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
 use bitcraps_host::api::night::counted;
 use bitcraps_host::api::{
     ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
@@ -20,14 +20,13 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
-use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use serde::Serialize;
 
 use self::change::Consent;
 use crate::cli::args::{Network, NewNetwork};
+use crate::cli::environment::{entropy, now};
 use crate::cli::exit::Usage;
 use crate::cli::node::validators;
 use crate::cli::output::{Output, aside, file, words};
@@ -269,17 +268,4 @@ pub(crate) fn warn_of_few(count: usize) {
              stops, and cannot outvote one that cheats. Four validators tolerate one"
         ));
     }
-}
-
-/// Returns the wall-clock time, for the genesis.
-pub(crate) fn now() -> BlockTime {
-    // A clock before 1970 is wrong anyway; consensus will correct it.
-    BlockTime(bitcraps_host::clock::unix_ms())
-}
-
-/// Returns a random number generator seeded by the operating system.
-pub(crate) fn entropy() -> anyhow::Result<Rng> {
-    let mut seed = [0; 32];
-    getrandom::fill(&mut seed).context("cannot get random bytes from the OS")?;
-    Ok(Rng::new(seed))
 }

@@ -24,7 +24,7 @@ use crate::cli::exit::{No, Usage};
 use crate::cli::node::validators;
 use crate::cli::output::words::short;
 use crate::cli::output::{Output, grouped, plain, quantity};
-use crate::cli::shell;
+use crate::cli::{environment, shell};
 
 /// A verified successor, as seen from one data directory.
 #[derive(Serialize)]
@@ -125,7 +125,7 @@ fn found(data_dir: &DataDir, arguments: FoundSuccessor, output: Output) -> anyho
     };
     let succession = Succession::found(&old, (header, finality, &state), name, cards);
     let mut succession = succession.map_err(|refusal| Usage(refusal.to_string()))?;
-    let key = NetworkKey::first(&mut network::entropy()?);
+    let key = NetworkKey::first(&mut environment::entropy()?);
     succession.key = key_path.as_ref().map(|_| key.id(succession.genesis.network()));
     // The founder runs the players' checks, so that nobody is handed a file that fails them.
     let bytes = succession.encode();

@@ -25,11 +25,12 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 
 use self::attachment::AttachmentView;
-use super::key;
 use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
+use crate::cli::keys::unattended_identity;
 use crate::cli::output::{Output, aside, grouped};
-use crate::cli::restore::{advice, backup_wait};
+use crate::cli::restore::advice::{self, identity};
+use crate::cli::restore::backup_wait;
 
 /// The number of backups that are read at once. A bucket has hundreds.
 const CONCURRENT_READS: usize = 16;
@@ -263,15 +264,6 @@ fn obsolete(
     Ok(obsolete)
 }
 
-/// Loads the identity, if there is one and that needs no prompt.
-pub(crate) fn unattended_identity(data_dir: &DataDir) -> anyhow::Result<Option<Identity>> {
-    let passphrase = key::unattended_passphrase(data_dir)?;
-    Ok(match Identity::outside(data_dir.directory())? {
-        Some(own) if own.is_sealed && passphrase.is_none() => None,
-        Some(_) | None => Identity::load(data_dir.directory(), passphrase.as_ref())?,
-    })
-}
-
 /// Fails if any backup was unreadable. Called after the listing is printed.
 fn all_readable(unreadable: &[BackupError]) -> anyhow::Result<()> {
     if unreadable.is_empty() { Ok(()) } else { Err(No(reasons(unreadable)).into()) }
@@ -316,11 +308,6 @@ fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn 
         )
     })?;
     Ok(target::open(place, &config.data_dir.value)?)
-}
-
-pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
-    let loaded = Identity::load(data_dir.directory(), key::passphrase(data_dir)?.as_ref())?;
-    loaded.ok_or_else(|| Usage(advice::guide(data_dir).missing_identity().to_string()).into())
 }
 
 /// Returns the name or path of the file that `error` concerns.

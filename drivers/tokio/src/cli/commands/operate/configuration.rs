@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::backup::target_warning;
 use crate::cli::args::{Cli, ConfigCommand};
+use crate::cli::environment::variables;
 use crate::cli::output::{Output, aside};
-use crate::cli::variables;
 
 #[derive(Serialize)]
 struct SettingsView {

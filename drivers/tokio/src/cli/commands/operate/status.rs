@@ -7,11 +7,10 @@ use bitcraps_tokio::data_dir::DataDir;
 use jiff::ZonedDateTime;
 use serde::Serialize;
 
-use crate::cli::commands::hosting;
 use crate::cli::commands::network::{self, rotate};
 use crate::cli::exit::Stopped;
-use crate::cli::game;
 use crate::cli::game::condition::Condition;
+use crate::cli::game::{self, find, text};
 use crate::cli::node::{founding, validators};
 use crate::cli::output::labels::Labels;
 use crate::cli::output::{absence, diagnosis, radio, words};
@@ -41,7 +40,7 @@ struct View<'a> {
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
     let own = &condition.status.peer;
-    let night = hosting::game::try_night(&session.client, own).await;
+    let night = find::try_night(&session.client, own).await;
     let requests = match session.output.json {
         true => String::new(),
         false => game::page::status(&session.client).await,
@@ -54,7 +53,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let view = View {
         warnings: &warnings,
         night: night.as_ref().map(|(_, night)| night),
-        chips: night.as_ref().and_then(|(game, _)| game::text::chips(game, own)),
+        chips: night.as_ref().and_then(|(game, _)| text::chips(game, own)),
         diagnostics: &diagnostics,
         condition: &condition,
         applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
@@ -94,7 +93,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         }
         text.push_str(&absence::advice(&condition));
         text.push_str(&rotate::member_status(&condition, &labels));
-        text.extend(night.iter().map(|(game, night)| hosting::game::status(game, night, own)));
+        text.extend(night.iter().map(|(game, night)| text::status(game, night, own)));
         text.push_str(&requests);
         if let Some(changes) = changes {
             let applicants = network::applicants(changes, &status.peer);

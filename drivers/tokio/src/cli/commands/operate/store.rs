@@ -14,10 +14,11 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::sleep;
 
+use super::reset;
 use crate::cli::args::Store;
 use crate::cli::exit::Unsafe;
 use crate::cli::output::{Output, aside, grouped, quantity};
-use crate::cli::restore::{advice, reset};
+use crate::cli::restore::advice;
 use crate::cli::session::Session;
 
 /// The interval for polling whether the snapshot exists.

@@ -3,6 +3,7 @@
 pub(crate) mod chat;
 pub(crate) mod hand;
 pub(crate) mod odds;
+pub(crate) mod take_break;
 
 use bitcraps_host::api::{IdempotencyKey, OperationRequest};
 use bitcraps_protocol::craps::{Chips, Number};

@@ -4,14 +4,13 @@ use bitcraps_host::ambiguity;
 use bitcraps_host::api::{OddsView, Share};
 use bitcraps_protocol::craps::spoken::whole_bet;
 
-use super::hand;
-use crate::cli::args;
 use crate::cli::exit::Usage;
 use crate::cli::output::{Output, aside};
+use crate::cli::{args, house_rules};
 
 /// Prints the odds of one bet, or of every bet that the rules allow.
 pub(crate) fn run(arguments: &args::Odds, output: Output) -> anyhow::Result<()> {
-    let rules = hand::rules(arguments.rules.as_deref())?;
+    let rules = house_rules::rules(arguments.rules.as_deref())?;
     if arguments.bet.is_empty() {
         let views = OddsView::all(&rules);
         return output.answer(&views, || sheet(&views));

@@ -2,3 +2,4 @@
 //! [`screen`](crate::cli::screen), [`dev`](crate::cli::dev) and [`manual`](crate::cli::manual).
 
 pub(crate) mod host;
+pub(crate) mod join;

@@ -153,8 +153,8 @@ fn width(text: &str) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use super::super::{how_to_join_by_code, next_steps};
     use super::*;
-    use crate::cli::night::announce::{how_to_join_by_code, next_steps};
 
     fn fit(qr: &str, columns: usize, rows: usize) -> Vec<String> {
         let layout = Layout {

@@ -4,11 +4,11 @@ use bitcraps_host::api::HostLinkRequest;
 
 use super::layout::INDENT;
 use crate::cli::args::Host;
-use crate::cli::commands::start::host::DEFAULT_NAME;
 use crate::cli::game::condition::Condition;
 use crate::cli::game::find;
-use crate::cli::night::start;
+use crate::cli::night::start::DEFAULT_NAME;
 use crate::cli::output::Output;
+use crate::cli::requests;
 use crate::cli::session::Session;
 
 /// Whether nothing suggests guests. A script always gets the link.
@@ -22,7 +22,7 @@ pub(crate) fn applies(host: &Host, network: &str, output: Output) -> bool {
 
 /// Prints and returns the host link. Prints nothing if there is none.
 pub(crate) async fn announce(session: &Session) -> anyhow::Result<Option<String>> {
-    let client = session.client.with_retries(start::RETRIES);
+    let client = session.client.with_retries(requests::RETRIES);
     // The full announcement reports the reason.
     let Ok(private) = client.host_link(&HostLinkRequest::default()).await else { return Ok(None) };
     let mut lines =

@@ -129,7 +129,7 @@ impl Announcer {
 }
 
 /// Posts a notice in a table's chat, even if the setting `chat` is off. Returns whether it could.
-pub(super) async fn say(handle: &Handle, table: u32, notice: &str) -> bool {
+pub(in crate::cli::night) async fn say(handle: &Handle, table: u32, notice: &str) -> bool {
     let words = Words::new(notice).expect("notices are short");
     let (reply, sent) = oneshot::channel();
     let command = Command::Say { room: Room::Table(TableId(table)), words };

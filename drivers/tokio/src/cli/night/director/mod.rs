@@ -44,13 +44,14 @@ use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::received::{Scope, Tracker};
 use super::signal;
-use super::start::{RETRIES, Rematch, close_unplayed, execute};
+use super::start::{Rematch, close_unplayed};
 use crate::cli::bot::humans::Humans;
-use crate::cli::commands::hosting::standings;
 use crate::cli::exit::{cause, sentence};
-use crate::cli::game::plan::LOBBY;
+use crate::cli::game::standings;
 use crate::cli::game::unseat::remove_and_readmit;
 use crate::cli::output::aside;
+use crate::cli::output::hosting::LOBBY;
+use crate::cli::requests::{RETRIES, execute};
 
 /// The delay after a block, so that a burst of blocks takes one step.
 const BLOCK_DELAY: Duration = Duration::from_millis(20);

@@ -11,14 +11,14 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::names::visible;
 use bitcraps_host::api::{
-    CauseCode, Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest,
-    PersonView, RequestError, TableView, TransactionState, bank_name,
+    GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest, PersonView, TableView,
+    bank_name,
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
@@ -28,12 +28,12 @@ pub(super) use self::renewal::renew_link;
 use super::director::scene::Bans;
 use super::director::stored;
 use crate::cli::args::Host;
-use crate::cli::commands::hosting::invite;
-use crate::cli::exit::{Usage, refusal};
-use crate::cli::game::room;
+use crate::cli::exit::Usage;
 use crate::cli::game::unseat::{self, unseat};
+use crate::cli::game::{invitation, room};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{absence, aside};
+use crate::cli::requests::{RETRIES, execute, found};
 use crate::cli::session::timeline;
 
 const DEFAULT_BUY_IN: u64 = 1_000;
@@ -51,8 +51,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const FRIENDS_WAIT: Duration = Duration::from_secs(10);
 /// The interval between explanations of a delay.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-/// The number of retries for a request that a starting node rejects as too early.
-pub(crate) const RETRIES: u32 = 60;
+pub(crate) const DEFAULT_NAME: &str = "game night";
+/// The total supply of a new network, which starts in the host's account.
+pub(crate) const SUPPLY: Chips = Chips(100_000_000);
 
 /// A night that is ready for players.
 pub(crate) struct Night {
@@ -274,7 +275,7 @@ fn named_terms(host: &Host) -> GroupRenewal {
     renewal.buy_in = host.buy_in;
     renewal.places = host.players;
     renewal.expires_in_seconds = host.expires;
-    renewal.needs_approval = invite::approval(host.approve, host.no_approve);
+    renewal.needs_approval = invitation::approval(host.approve, host.no_approve);
     renewal.new_link = host.new_link;
     renewal
 }
@@ -572,32 +573,4 @@ async fn warn_of_terms(client: &Client, host: &Host, game: &GameView) -> anyhow:
         }
     }
     Ok(())
-}
-
-/// Executes an operation, and returns the table that it opened, if any. `halt` reports delays.
-pub(crate) async fn execute(
-    client: &Client,
-    operation: OperationRequest,
-) -> anyhow::Result<Option<u32>> {
-    let view = client.execute(operation, |_| {}).await?;
-    match view.state {
-        TransactionState::Final { table, .. } => Ok(table),
-        TransactionState::Failed { reason } => {
-            let error = client.played(&view.id, false).await.ok().and_then(|it| it.error());
-            bail!(refusal(error.map_or(CauseCode::UNKNOWN.into(), |it| it.cause), reason))
-        }
-        TransactionState::Waiting { .. } | TransactionState::Unknown => {
-            let message = "the node lost track of a transaction; run the command again";
-            let error = RequestError::new(Code::Failed, CauseCode::UNKNOWN_TRANSACTION, message);
-            bail!(ClientError::from(error.uncertain(view.id.parse().ok())))
-        }
-    }
-}
-
-/// Maps "not found" to `None`.
-pub(crate) fn found<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match result {
-        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
-        result => result.map(Some),
-    }
 }

@@ -5,8 +5,8 @@ use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
 use bitcraps_protocol::night::fair_rules;
 
 use crate::cli::args::{Host, HouseOptions};
-use crate::cli::commands::hosting::table::has_rules_file;
 use crate::cli::exit::Usage;
+use crate::cli::house_rules::has_rules_file;
 use crate::cli::output::{grouped, quantity};
 
 /// The default bank, in buy-ins.
@@ -160,9 +160,8 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::cli::commands::hosting::table::house_rules;
-    use crate::cli::commands::start::host::SUPPLY;
-    use crate::cli::night::start::first_terms;
+    use crate::cli::house_rules::house_rules;
+    use crate::cli::night::start::{SUPPLY, first_terms};
 
     const PLAYER: Player = Player([2; 32]);
 

@@ -10,8 +10,8 @@ use clap::Parser;
 
 use super::plan::without_additions;
 use crate::cli::args::{Host, HouseOptions};
-use crate::cli::commands::hosting::table::{has_rules_file, house_rules};
 use crate::cli::game::condition::main_rules;
+use crate::cli::house_rules::{has_rules_file, house_rules};
 use crate::cli::shell;
 
 /// The flags of [`HouseOptions`].

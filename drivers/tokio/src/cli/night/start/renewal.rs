@@ -8,7 +8,10 @@ use bitcraps_tokio::api_client::{Client, ClientError};
 const ATTEMPTS: u32 = 6;
 
 /// Renews the link, and waits until that is final.
-pub(super) async fn renew_link(client: &Client, renewal: &GroupRenewal) -> Result<(), ClientError> {
+pub(in crate::cli::night) async fn renew_link(
+    client: &Client,
+    renewal: &GroupRenewal,
+) -> Result<(), ClientError> {
     until_final(|| client.renew_group(renewal)).await.map(drop)
 }
 

@@ -9,11 +9,11 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::{NO_GAME, Page, Row, Wish, text};
-use crate::cli::commands::hosting::standings::{self, Period};
 use crate::cli::game::condition::{Condition, describe_hold};
+use crate::cli::game::standings::{self, Period};
 use crate::cli::game::text::wants_rebuy;
 use crate::cli::game::{plan, scores};
-use crate::cli::output::{grouped, plain};
+use crate::cli::output::{grouped, hosting, plain};
 use crate::cli::screen::draw::hints;
 use crate::cli::screen::model::{Game, Screen};
 use crate::cli::screen::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
@@ -85,7 +85,7 @@ pub(in crate::cli::screen) fn lobby(
         count => format!("Here ({count}): {}", plain(&condition.attendance())),
     };
     let next =
-        if game.host.peer == *own { "press Enter once everybody is in" } else { plan::LOBBY };
+        if game.host.peer == *own { "press Enter once everybody is in" } else { hosting::LOBBY };
     let paragraphs = [
         (format!("Lobby of night {}", game.night), BOLD),
         (condition.terms.join(" "), Style::new()),

@@ -23,11 +23,11 @@ use self::autoplay::Autoplay;
 use self::position::Position;
 use self::stake::KeyGuard;
 use super::model::{Game, Mode, Request, Screen};
-use crate::cli::commands::hosting::standings::{self, Period};
+use crate::cli::game::standings::{self, Period};
 use crate::cli::game::text::{bought_in, news, wants_rebuy};
 use crate::cli::game::{honours, plan, tournament};
-use crate::cli::output::quantity;
 use crate::cli::output::seat::who;
+use crate::cli::output::{hosting, quantity};
 
 const NO_GAME: &str = "no game is hosted at this table, so it has no standings or re-buys";
 
@@ -260,7 +260,7 @@ impl Screen {
                 self.mode = Mode::Night(Page::STANDINGS);
                 return None;
             }
-            ('B', Some(game)) if game.is_in_lobby() => plan::LOBBY,
+            ('B', Some(game)) if game.is_in_lobby() => hosting::LOBBY,
             ('B', Some(game)) if !game.paused && plan::are_breaks_off(game) => plan::NO_BREAKS,
             ('B', Some(game)) if plan::is_tournament_resting(game) => plan::TOURNAMENT_REST,
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",

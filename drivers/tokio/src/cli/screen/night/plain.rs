@@ -16,12 +16,15 @@ use super::position::Position;
 use super::text;
 use crate::cli::args::game::{Game, GameCommand, join_name};
 use crate::cli::args::{Change, Cli, Command, reworded};
+use crate::cli::commands::account::rebuy;
 use crate::cli::commands::hosting::{self, standings};
+use crate::cli::commands::play::take_break;
 use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
 use crate::cli::game::condition::Condition;
 use crate::cli::game::text::news;
 use crate::cli::game::{self, honours, scores, tournament};
+use crate::cli::output::hosting::LOBBY;
 use crate::cli::output::{aside, grouped, seat};
 use crate::cli::screen::{feed as table_feed, model};
 use crate::cli::session::Session;
@@ -176,7 +179,7 @@ fn contest(game: &GameView, own: &str) -> Vec<String> {
     let is_host = game.host.peer == own;
     let lobby = game.is_in_lobby().then(|| match is_host {
         true => "The night waits in the lobby. Once everybody is in, type: start".to_owned(),
-        false => text::sentence(game::plan::LOBBY),
+        false => text::sentence(LOBBY),
     });
     let race = text::race(game, own).map(|race| text::sentence(&race));
     // The input may be a script, which decides for itself whether to sit.
@@ -245,11 +248,11 @@ pub(in crate::cli::screen) async fn act(
         }
         Command::Rebuy(mut arguments) => {
             arguments.game.host.get_or_insert(owner().await?);
-            hosting::game::rebuy(session, arguments).await
+            rebuy::run(session, arguments).await
         }
         Command::Break(mut arguments) => {
             arguments.game.host.get_or_insert(owner().await?);
-            game::plan::take_break(session, arguments).await
+            take_break::run(session, arguments).await
         }
         Command::Game(GameCommand::Tool(mut command)) => {
             if let Some(chosen) = command.table_mut() {

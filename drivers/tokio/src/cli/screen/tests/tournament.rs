@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};
 use super::{ANNA, BERT, Fixture, Game, Request, Screen, press};
-use crate::cli::commands::hosting::standings::{self, Period};
 use crate::cli::game::condition::Condition;
+use crate::cli::game::standings::{self, Period};
 use crate::cli::game::{plan, scores, tournament};
 use crate::cli::screen::night::plain;
 

@@ -1,32 +1,28 @@
-//! `game` and `rebuy`: the host's tools, and a player's request for more chips.
+//! `game`: the host's tools.
 
+mod forget;
+pub(crate) mod moving;
+mod page;
+mod plan;
 pub(crate) mod restore;
-
-use std::time::Duration;
 
 use anyhow::bail;
 use bitcraps_host::api::{
-    CauseCode, GameView, IdempotencyKey, NightRequest, OperationRequest, TransactionState,
-    TransactionView, parse_peer,
+    CauseCode, GameView, IdempotencyKey, NightRequest, OperationRequest, parse_peer,
 };
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::api_client::Client;
-use tokio::time::timeout;
 
 use crate::cli::args::Change;
-use crate::cli::args::game::{AtTable, Game, Member, NumberOrOff, OwnTable, Rebuy};
+use crate::cli::args::game::{AtTable, Game, Member, NumberOrOff, OwnTable};
 use crate::cli::exit::{Usage, refusal};
 use crate::cli::game::condition::Condition;
 use crate::cli::game::find::{self, Person};
-use crate::cli::game::{page, plan, room, text, tournament, unseat};
-use crate::cli::night::announce;
-use crate::cli::output::{aside, grouped, quantity, words};
-use crate::cli::replay::Reply;
+use crate::cli::game::operation::{execute, outcome, submit};
+use crate::cli::game::{invitation, text, unseat};
+use crate::cli::output::{aside, quantity};
 use crate::cli::session::{Session, timeline};
-
-/// The time that `status` waits for the game, which a light node must fetch from its peers.
-pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs one of the host's tools.
 pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> {
@@ -86,12 +82,12 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             (OperationRequest::Decline { player: key }, change, done)
         }
         Game::Forget { player: None, absent, yes, change } => {
-            return room::forget_absent(session, absent.flatten(), yes, change).await;
+            return forget::forget_absent(session, absent.flatten(), yes, change).await;
         }
         Game::Forget { player: Some(player), change, .. } => {
             let game = find::hosted(client).await?;
             let Person { key, label, .. } = find::person(client, Some(&game), &player).await?;
-            (OperationRequest::Forget { player: key }, change, room::forgotten(&label))
+            (OperationRequest::Forget { player: key }, change, forget::forgotten(&label))
         }
         Game::Rebuy { player, chips, change } => {
             let (operation, done) = grant(client, player, chips).await?;
@@ -161,67 +157,10 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
     execute(session, operation, change, done).await
 }
 
-/// Requests a re-buy, or withdraws the request.
-pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result<()> {
-    let Rebuy { cancel, game, change } = arguments;
-    let game = find::joined(&session.client, game.host.as_deref()).await?;
-    let own = session.client.status().await?.peer;
-    if game.host.peer == own {
-        bail!(refusal(
-            &GameRejection::IsHost,
-            "you host this game: to pay a re-buy, run `bitcraps game rebuy PLAYER`"
-        ));
-    }
-    if !cancel && plan::is_out_of_rebuys(&game, &own) {
-        bail!(refusal(CauseCode::REBUY_LIMIT, plan::no_rebuys(&game)));
-    }
-    let (host, label) = (game.host.peer, game.host.called);
-    let (operation, done) = if cancel {
-        (OperationRequest::WithdrawRebuy { host }, "withdrew your request for a re-buy".to_owned())
-    } else {
-        let done = format!("asked {label} for a re-buy; the chips arrive once it is approved");
-        (OperationRequest::RequestRebuy { host }, done)
-    };
-    execute(session, operation, change, done).await
-}
-
-/// Returns the game that the account `own` hosts or has joined, and its night's condition, for
-/// commands that must work even if they cannot be fetched.
-pub(crate) async fn try_night(client: &Client, own: &str) -> Option<(GameView, Condition)> {
-    let game = timeout(STATUS_TIMEOUT, find::game(client, None)).await.ok()?.ok()?;
-    game.overall.players.iter().find(|row| row.player.peer == own)?;
-    let condition = timeout(STATUS_TIMEOUT, Condition::fetch(client, &game)).await;
-    let condition = condition.unwrap_or_else(|_| Condition::of(&game));
-    Some((game, condition))
-}
-
-/// Returns the lines of `status` about a night: for a guest with their chips, and for the host with
-/// the open requests.
-pub(crate) fn status(game: &GameView, condition: &Condition, own: &str) -> String {
-    let is_host = game.host.peer == own;
-    let state = if game.table_name.is_some() { "" } else { ", closed" };
-    let night = format!("{} of {}, at table {}{state}", game.night, game.host.called, game.table);
-    let rest = if is_host {
-        text::requests(game, true)
-    } else {
-        let chips = text::chips(game, own).map(grouped);
-        let score = game.tournament().and_then(|tournament| tournament.score(own));
-        let score = score.map(|it| tournament::score(it.score));
-        let rows = [("chips", chips), ("score", score)];
-        rows.map(|(label, value)| text::line(label, &value.unwrap_or_default())).concat()
-    };
-    [text::line("night", &night), text::night(condition, is_host), rest].concat()
-}
-
-/// Returns this account's game, for commands that must work even if it cannot be fetched.
-pub(crate) async fn try_hosted(client: &Client, own: &str) -> Option<GameView> {
-    timeout(STATUS_TIMEOUT, client.game(own)).await.ok()?.ok()
-}
-
 /// Returns the line of `game show` with the short code of this node's own game.
 async fn code_line(client: &Client, game: &GameView) -> Option<String> {
     game.invitation.as_ref().filter(|invitation| !invitation.revoked)?;
-    let short = announce::short_code(client).await?;
+    let short = invitation::short_code(client).await?;
     Some(text::line("code", &format!("{} at {}", short.code, short.address)))
 }
 
@@ -300,34 +239,4 @@ async fn at_table(client: &Client, arguments: AtTable) -> anyhow::Result<(u32, P
     let AtTable { player, at: OwnTable { table, change } } = arguments;
     let (table, game) = find::own_table(client, table).await?;
     Ok((table, find::person(client, game.as_ref(), &player).await?, change))
-}
-
-async fn execute(
-    session: &Session,
-    operation: OperationRequest,
-    change: Change,
-    done: String,
-) -> anyhow::Result<()> {
-    let reply = submit(session, operation, change).await?;
-    session.output.answer(&reply, || outcome(&reply.view, done))
-}
-
-async fn submit(
-    session: &Session,
-    operation: OperationRequest,
-    change: Change,
-) -> anyhow::Result<Reply<TransactionView>> {
-    match session.submit(operation, change).await {
-        Ok(reply) => Ok(reply.map(|played| played.transaction)),
-        Err(error) => Err(room::explain(session, error).await),
-    }
-}
-
-/// Returns `done` once the transaction is final, and its id before.
-pub(crate) fn outcome(view: &TransactionView, done: String) -> String {
-    if matches!(view.state, TransactionState::Final { .. }) {
-        done
-    } else {
-        words::transaction(view)
-    }
 }

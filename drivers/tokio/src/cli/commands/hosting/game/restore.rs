@@ -15,10 +15,10 @@ use bitcraps_tokio::ticket::RoutedTicket;
 use serde::Serialize;
 
 use crate::cli::args::game::GameRestore;
-use crate::cli::commands::operate::backup::identity;
 use crate::cli::exit::Usage;
 use crate::cli::output::Output;
-use crate::cli::restore::{advice, archive, backup_wait, friends};
+use crate::cli::restore::advice::{self, identity};
+use crate::cli::restore::{archive, backup_wait, friends};
 
 /// The result of `game restore`.
 #[derive(Debug, Serialize)]

@@ -3,40 +3,30 @@
 mod export;
 mod recorded;
 
-use std::collections::BTreeSet;
-use std::ops::Range;
 use std::slice::{from_mut, from_ref};
-use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::night::{Award, Check, NightResults};
-use bitcraps_host::api::{
-    CauseCode, Code, GameView, HistoryQuery, RankView, RequestError, StandingsView, parse_peer,
-};
+use bitcraps_host::api::{CauseCode, Code, GameView, RequestError, StandingsView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
-use ratatui::text::Span;
 use serde::Serialize;
 use serde_json::json;
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
 
 use crate::cli::args::game::Standings;
 use crate::cli::exit::Usage;
+use crate::cli::game::standings::{
+    Period, bettors, is_scored, lines, name, ranking, stored, verdict,
+};
 use crate::cli::game::text::local_time;
-use crate::cli::game::{find, honours, scores, stored, tournament};
-use crate::cli::output::{aside, grouped, listed, signed};
+use crate::cli::game::{find, scores, tournament};
+use crate::cli::output::{aside, listed, signed};
 use crate::cli::session::{Session, timeline};
 
 const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
                               blocks of earlier nights: run this on the host's computer";
 const STOPPED: &str = "note: the node is not running, so these standings are from when it stopped";
-/// The name of a host who has none. It is reserved, so no player's label equals it.
-const HOST: &str = "host";
-/// The shortest label of an account without a name.
-const KEY_DIGITS: usize = 8;
-/// The time limit for searching the history, which a node may still be indexing.
-const HISTORY_TIMEOUT: Duration = Duration::from_secs(5);
 const COLUMNS: [&str; 13] = [
     "period",
     "kind",
@@ -56,14 +46,6 @@ const COLUMNS: [&str; 13] = [
 const NARROW_COLUMNS: usize = 9;
 /// The number of columns with `--wide`, unless a tournament is among the nights.
 const UNSCORED_COLUMNS: usize = 11;
-const EQUAL_CHIPS: &str =
-    "Everybody was topped up to equal chips; buy-ins are only what the host added.";
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Period {
-    Tonight,
-    Overall,
-}
 
 /// The JSON result, with the requested periods.
 #[derive(Serialize)]
@@ -158,14 +140,6 @@ fn text(game: &GameView, period: Period) -> String {
     [lines(game, period), verdict(game, period)].concat().join("\n")
 }
 
-/// Returns the lines about a tournament's scores that follow the [`lines`] of `period`.
-pub(crate) fn verdict(game: &GameView, period: Period) -> Vec<String> {
-    match period {
-        Period::Tonight => [honours::awards(game), scores::lines(game)].concat(),
-        Period::Overall => Vec::from_iter(honours::wins(game).map(|wins| format!("Wins: {wins}."))),
-    }
-}
-
 /// Names the nights whose record on this computer is missing, unfinished or not checked.
 fn note_unchecked(client: &Client, games: &[GameView]) {
     let data_dir = DataDir::new(client.data_dir());
@@ -221,31 +195,6 @@ async fn with_bettors(client: &Client, mut game: GameView, end_ms: u64) -> GameV
     let bettors = bettors(client, game.table, game.started_ms..end_ms, even).await;
     game.apply(&NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() });
     game
-}
-
-/// Returns those of `players` who had a bet decided at `table` in a period, as far as the node's
-/// history shows it in time. A light node has none.
-pub(crate) async fn bettors(
-    client: &Client,
-    table: u32,
-    period_ms: Range<u64>,
-    players: Vec<String>,
-) -> BTreeSet<String> {
-    let mut bettors = BTreeSet::new();
-    let search = async {
-        for key in players {
-            let (table, since, player) =
-                (Some(table), Some(period_ms.start), parse_peer(&key).ok());
-            let query = HistoryQuery { table, since, player, last: None };
-            let Ok(history) = client.history(&query).await else { return };
-            let mut entries = history.account.entries.iter();
-            if entries.any(|entry| !entry.bets.is_empty() && entry.time_ms < period_ms.end) {
-                bettors.insert(key);
-            }
-        }
-    };
-    let _ = timeout(HISTORY_TIMEOUT, search).await;
-    bettors
 }
 
 /// Returns the game from the node or, if that is not running, from its journal. Unless the caller
@@ -368,115 +317,6 @@ impl<'a> Report<'a> {
     }
 }
 
-impl Period {
-    pub(crate) fn title(self, game: &GameView) -> String {
-        match (self, game.night) {
-            (Self::Tonight, night) => format!("Tonight (night {night})"),
-            (Self::Overall, 1) => "Overall (1 night)".to_owned(),
-            (Self::Overall, nights) => format!("Overall ({nights} nights)"),
-        }
-    }
-
-    const fn of(self, game: &GameView) -> &StandingsView {
-        match self {
-            Self::Tonight => &game.tonight,
-            Self::Overall => &game.overall,
-        }
-    }
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Tonight => "tonight",
-            Self::Overall => "overall",
-        }
-    }
-}
-
-/// Formats one period as aligned lines, starting with the header. Only players have a place or a
-/// dash, so no name can pass for the bank.
-pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
-    let view = period.of(game);
-    let mut rows =
-        vec![["#", "player", "buy-ins", "chips", "net", "score", "missed", ""].map(str::to_owned)];
-    for row in &ranking(game, period) {
-        let name = name(game, row);
-        let role = match (row.player.peer == game.host.peer, row.is_guest) {
-            (true, _) if name == HOST => "",
-            (true, _) => HOST,
-            (false, _) if row.is_late && row.score.is_some() => {
-                scores::reason_for_no_place(row.is_banned)
-            }
-            (false, _) if row.is_late && (row.has_bet || row.on_table > 0) => "late",
-            (false, true) => "guest",
-            (false, false) => "",
-        };
-        let mut notes = Vec::from_iter((!role.is_empty()).then(|| role.to_owned()));
-        notes.extend(scores::roll_off(&row.roll_off));
-        notes.extend((row.received > 0).then(|| format!("received {}", grouped(row.received))));
-        let (bought_in, chips) = (grouped(row.bought_in), grouped(row.chips));
-        rows.push([
-            row.place.map_or("-".to_owned(), |place| place.to_string()),
-            name.into(),
-            bought_in,
-            chips,
-            signed(row.net),
-            row.score.map(tournament::score).unwrap_or_default(),
-            row.missed.map(grouped).unwrap_or_default(),
-            notes.join("  "),
-        ]);
-    }
-    let mut unranked = |name: &str, chips: &str, net: i128| {
-        rows.push(["", name, "", chips, &signed(net), "", "", ""].map(str::to_owned));
-    };
-    if view.others_net != 0 {
-        unranked("others", "", view.others_net);
-    }
-    unranked("bank", &grouped(view.bank_chips), view.bank_net);
-    let players: i128 = view.players.iter().map(|row| row.net).sum();
-    unranked("total", "", players + view.others_net + view.bank_net);
-
-    let width = |text: &str| Span::raw(text).width();
-    let widest = |column: usize| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0);
-    let [ranks, names, buy_ins, balances, nets, scores, misses] = [0, 1, 2, 3, 4, 5, 6].map(widest);
-    let line = |[rank, name, bought_in, chips, net, score, missed, notes]: &[String; 8]| {
-        let gap = " ".repeat(names - width(name));
-        let numbers = format!("{bought_in:>buy_ins$}  {chips:>balances$}  {net:>nets$}");
-        let numbers = if is_scored(view) {
-            format!("{numbers}  {score:>scores$}  {missed:>misses$}")
-        } else {
-            numbers
-        };
-        format!("{rank:>ranks$}  {name}{gap}  {numbers}  {notes}").trim_end().to_owned()
-    };
-    let is_level = is_scored(view) || game.plan.as_ref().is_some_and(|it| it.equal_chips.is_some());
-    let note = (is_level && period == Period::Tonight).then(|| EQUAL_CHIPS.to_owned());
-    rows.iter().map(line).chain(note).collect()
-}
-
-fn is_scored(view: &StandingsView) -> bool {
-    view.players.iter().any(|row| row.score.is_some())
-}
-
-/// Lists those who can win first, and omits a host who has neither bought in nor bet.
-fn ranking(game: &GameView, period: Period) -> Vec<RankView> {
-    // Older nodes report no places.
-    let mut game = game.clone();
-    game.rank_players();
-    let mut rows = period.of(&game).players.clone();
-    rows.retain(|row| {
-        row.player != game.host || row.has_bet || row.bought_in > 0 || row.on_table > 0
-    });
-    rows.sort_by_key(|row| row.place.is_none());
-    rows
-}
-
-fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
-    let label = &row.player.called;
-    // An account without a name is labelled with the start of its key.
-    let is_unnamed = label.len() >= KEY_DIGITS && row.player.peer.starts_with(label);
-    if is_unnamed && row.player.peer == game.host.peer { HOST } else { label }
-}
-
 /// Prints the first `columns` of each section's rows, with its name as their period.
 fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
     let has_scores = sections.iter().any(|(_, game, period)| is_scored(period.of(game)));
@@ -527,89 +367,9 @@ fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow
 mod tests {
     use super::*;
 
-    const UNNAMED_HOST: &str = "87acb39d";
-
-    /// A label, buy-ins and net winnings.
-    type Row = (&'static str, u64, i64);
-
-    pub(super) fn game(tonight: &[Row], overall: &[Row]) -> GameView {
-        let person = |label: &str| json!({"peer": format!("{label}00"), "called": label});
-        let standings = |rows: &[Row]| {
-            let players = rows.iter().zip(1..).map(|((label, bought_in, net), rank)| {
-                json!({"rank": rank, "player": person(label), "bought_in": bought_in, "chips": 7,
-                       "on_table": 0, "net": net, "is_guest": false})
-            });
-            let net: i64 = rows.iter().map(|row| row.2).sum();
-            json!({"players": players.collect::<Vec<_>>(), "others_net": 0, "bank_net": -net,
-                   "bank_chips": 0})
-        };
-        let view = json!({
-            "host": person(UNNAMED_HOST), "table": 1, "table_name": null, "paused": false,
-            "last_hand": false, "closing": false, "removed": [], "muted": [], "night": 2,
-            "started_ms": 0, "buy_in": 500, "invitation": null, "waiting": [], "rebuys": [],
-            "tonight": standings(tonight), "overall": standings(overall),
-        });
-        serde_json::from_value(view).unwrap()
-    }
-
-    fn ranked(game: &GameView, period: Period) -> Vec<String> {
-        let lines = lines(game, period);
-        let rows = lines[1..lines.len() - 2].iter();
-        rows.map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
-    }
-
-    #[test]
-    fn host_is_listed_only_after_playing_and_never_has_a_place() {
-        let tonight = [("anna", 500, 5), (UNNAMED_HOST, 0, 0), ("ben", 500, -5)];
-        let game = game(&tonight, &[(UNNAMED_HOST, 0, 9), ("anna", 500, 5), ("ben", 500, -5)]);
-        assert_eq!(ranked(&game, Period::Tonight), ["1 anna 500 7 +5", "2 ben 500 7 -5"]);
-        let overall = ["1 anna 500 7 +5", "2 ben 500 7 -5", "- host 0 7 +9"];
-        assert_eq!(ranked(&game, Period::Overall), overall);
-    }
-
     #[test]
     fn consecutive_nights_are_listed_as_a_range() {
         let texts = [&[2][..], &[1, 2], &[1, 2, 3, 4, 6]].map(list_nights);
         assert_eq!(texts, ["night 2", "nights 1, 2", "nights 1 to 4, 6"]);
-    }
-
-    #[test]
-    fn buy_ins_of_a_night_with_equal_chips_are_explained() {
-        let mut game = game(&[("anna", 37, 5)], &[("anna", 537, 5)]);
-        game.plan = serde_json::from_value(json!({"equal_chips": 500})).unwrap();
-        let has_note = |period| lines(&game, period).last().unwrap() == EQUAL_CHIPS;
-        assert_eq!([Period::Tonight, Period::Overall].map(has_note), [true, false]);
-    }
-
-    #[test]
-    fn latecomer_has_no_place_tonight_and_received_chips_follow_the_released_columns() {
-        let rows = [("ben", 500, -1), ("maya", 500, -101)];
-        let mut game = game(&rows, &rows);
-        let contenders = Some(["maya00".to_owned()].into());
-        let received = [("maya00".to_owned(), 499)].into();
-        game.apply(&NightResults { contenders, received, ..NightResults::default() });
-        assert_eq!(
-            ranked(&game, Period::Tonight),
-            ["1 maya 500 7 -101 received 499", "- ben 500 7 -1 late"]
-        );
-        assert_eq!(ranked(&game, Period::Overall), ["1 ben 500 7 -1", "2 maya 500 7 -101"]);
-    }
-
-    #[test]
-    fn breaking_even_wins_only_with_a_bet_and_a_closed_night_takes_no_latecomers() {
-        let rows = [("anna", 500, 0), ("ben", 500, 0), ("late", 500, 0), ("maya", 1_000, -5)];
-        let mut game = game(&rows, &rows);
-        let closed = ["anna00", "ben00", "maya00"].map(|key| (key.to_owned(), 500));
-        let bettors = ["ben00".to_owned()].into();
-        game.apply(&NightResults {
-            bettors,
-            closed: Some(closed.into()),
-            ..NightResults::default()
-        });
-        let tonight = ["1 ben 500 7 0", "2 maya 500 7 -5", "- anna 500 7 0"];
-        assert_eq!(ranked(&game, Period::Tonight), tonight);
-        let ranks = game.tonight.players.iter().map(|row| (row.rank, row.place));
-        assert_eq!(ranks.collect::<Vec<_>>(), [(1, None), (1, Some(1)), (3, Some(2))]);
-        assert_eq!(game.overall.players.len(), 4);
     }
 }

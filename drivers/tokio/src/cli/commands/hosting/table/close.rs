@@ -7,11 +7,11 @@ use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use super::find;
 use crate::cli::args::Change;
 use crate::cli::output::{aside, grouped, words};
 use crate::cli::replay::Reply;
 use crate::cli::session::Session;
+use crate::cli::which_table::find;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

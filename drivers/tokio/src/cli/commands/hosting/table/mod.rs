@@ -6,12 +6,10 @@ mod stats;
 pub(crate) mod watch;
 
 use anyhow::bail;
-use bitcraps_host::api::{Code, HostedTable, OddsView, OperationRequest, PlayerView};
-use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_host::api::{HostedTable, OddsView, OperationRequest, PlayerView};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 
-pub(crate) use self::open::{has_rules_file, house_rules};
 use crate::cli::args::{Change, Table};
 use crate::cli::commands::play::odds;
 use crate::cli::exit::Usage;
@@ -47,19 +45,6 @@ pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()>
             stats::run(&session.client, chosen(table).await?, session.output).await
         }
         Table::Close { table, change } => close::run(session, table, change).await,
-    }
-}
-
-/// Returns a table, or `None` if it is not open on this node.
-pub(crate) async fn find(client: &Client, table: u32) -> Result<Option<HostedTable>, ClientError> {
-    unless_closed(client.hosted_table(table).await)
-}
-
-/// Converts the error for a table that is not open to `None`.
-fn unless_closed<T>(response: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match response {
-        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
-        response => response.map(Some),
     }
 }
 

@@ -11,12 +11,12 @@ use bitcraps_tokio::api_client::ClientError;
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::{find, unless_closed};
 use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::output::{chat, grouped, hosting, plain, seat, words};
 use crate::cli::session::Session;
+use crate::cli::which_table::{find, unless_closed};
 
 const CHAT_LINES: usize = 4;
 const TICK: Duration = Duration::from_millis(250);

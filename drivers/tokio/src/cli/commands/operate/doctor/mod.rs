@@ -16,13 +16,13 @@ use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 
+use crate::cli::environment::variables;
 use crate::cli::exit::No;
 use crate::cli::game::page;
 use crate::cli::night::backups;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, abstention};
 use crate::cli::restore::advice;
 use crate::cli::suspended::Suspended;
-use crate::cli::variables;
 
 /// The results of all checks, and the settings they ran with.
 pub(super) struct Diagnosis {
@@ -97,7 +97,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
             // The node may report a problem that was also found above.
             more.retain(|new| new.ok || checks.iter().all(|old| old.state != new.state));
             checks.extend(more.into_iter().map(|check| CheckView {
-                state: advice::abstention(&check.state, condition),
+                state: abstention::abstention(&check.state, condition),
                 ..check
             }));
             stall::amend(condition, &mut checks);

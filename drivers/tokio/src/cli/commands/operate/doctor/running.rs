@@ -6,8 +6,7 @@ use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_tokio::api_client::Client;
 
 use super::{Finding, address, check};
-use crate::cli::commands::hosting;
-use crate::cli::game::{self, room};
+use crate::cli::game::{self, find, room};
 use crate::cli::node::{founding, metrics, validators};
 use crate::cli::output::{absence, diagnosis, words};
 
@@ -60,7 +59,7 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         checks.extend((!lines.is_empty()).then(|| check("rules", Ok(lines.join("; ")))));
     }
     // This is advice rather than a failure, because the members play on.
-    if let Some((game, night)) = hosting::game::try_night(client, &condition.status.peer).await {
+    if let Some((game, night)) = find::try_night(client, &condition.status.peer).await {
         let is_host = game.host.peer == condition.status.peer;
         checks.extend(room::advice(&game).filter(|_| is_host).map(|it| check("game", Ok(it))));
         let rows = game::text::night(&night, is_host);

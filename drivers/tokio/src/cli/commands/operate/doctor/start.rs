@@ -8,8 +8,8 @@ use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{RunError, check_start};
 
-use crate::cli::commands::operate::key;
 use crate::cli::exit::sentence;
+use crate::cli::keys;
 use crate::cli::restore::advice;
 
 /// The results of the checks that a start runs.
@@ -24,7 +24,7 @@ pub(super) struct Start {
 pub(super) fn check(config: &Settings, role: Role, purpose: Purpose) -> Start {
     let data_dir = DataDir::new(&config.data_dir.value);
     // If the identity itself is at fault, the checks below say so.
-    let (passphrase, unusable) = match key::unattended_passphrase(&data_dir) {
+    let (passphrase, unusable) = match keys::unattended_passphrase(&data_dir) {
         Ok(passphrase) => (passphrase, None),
         Err(error) => (None, Some(error)),
     };

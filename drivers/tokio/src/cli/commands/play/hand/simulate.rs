@@ -19,6 +19,7 @@ use serde::Serialize;
 use super::chart::Chart;
 use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
+use crate::cli::house_rules;
 use crate::cli::output::{Output, aside, file, quantity, signed};
 use crate::cli::sys::has_unicode;
 
@@ -35,7 +36,7 @@ struct SimulationView<'a> {
 pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()> {
     let name = arguments.strategy.join(" ");
     let strategy = read(&name)?;
-    let rules = super::rules(arguments.rules.as_deref())?;
+    let rules = house_rules::rules(arguments.rules.as_deref())?;
     let seed = match arguments.seed {
         Some(seed) => seed,
         // 32 bits, so that it is easy to type again.

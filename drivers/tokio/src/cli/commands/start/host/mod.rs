@@ -9,7 +9,6 @@ use anyhow::bail;
 use bitcraps_host::rescue::{ASK_FRIENDS, Start, is_loss_accepted};
 use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
-use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::night::director::Settings as NightOptions;
@@ -22,28 +21,24 @@ use tokio::sync::watch;
 use self::console::Console;
 use crate::cli::args::Host;
 use crate::cli::bot::humans::Humans;
-use crate::cli::commands::hosting::table;
-use crate::cli::commands::network::{entropy, now};
+use crate::cli::browser;
+use crate::cli::environment::{entropy, now};
 use crate::cli::exit::Usage;
+use crate::cli::house_rules::house_rules;
 use crate::cli::night::announce::{self, announce, practice};
 use crate::cli::night::director::Driver;
-use crate::cli::night::start::{self, Night, Rematch};
+use crate::cli::night::start::{self, DEFAULT_NAME, Night, Rematch, SUPPLY};
 use crate::cli::night::{backups, bots, fast_clock, halt, news, reach, stop};
 use crate::cli::node::{self, validators};
 use crate::cli::output::{aside, plain};
 use crate::cli::restore::advice;
 use crate::cli::session::Session;
-use crate::cli::shell;
 use crate::cli::sys::SleepLock;
 
 const SLEEP_PREVENTED: &str =
     "note: idle sleep is blocked during the game; keep a laptop's lid open";
 const SLEEP_NOT_PREVENTED: &str =
     "warning: cannot prevent sleep; turn it off in this computer's power settings";
-
-pub(crate) const DEFAULT_NAME: &str = "game night";
-/// The total supply of a new network, which starts in the host's account.
-pub(crate) const SUPPLY: Chips = Chips(100_000_000);
 
 /// Refuses first rules with which a new network could have no game.
 pub(crate) fn check_first_rules(config: &Settings) -> Result<(), Usage> {
@@ -66,7 +61,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         config.web.value = Some(DEFAULT_WEB.parse()?);
     }
     // Invalid options must not leave a new network behind.
-    let rules = table::house_rules(&host.house)?;
+    let rules = house_rules(&host.house)?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
     if !data_dir.has_genesis() {
@@ -130,7 +125,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
                 link = announce().await?;
             }
             if let Some(link) = link.filter(|_| host.open) {
-                shell::open_in_browser(&link);
+                browser::open_in_browser(&link);
             }
             // Before the QR code, it would scroll out of sight.
             if let Some(warning) = &night.rules_change {

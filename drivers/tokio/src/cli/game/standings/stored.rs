@@ -9,9 +9,9 @@ use bitcraps_host::{Identity, journal, night_starts};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_tokio::data_dir::DataDir;
 
-use super::find::default_host;
+use crate::cli::game::find::default_host;
 
-/// Returns the game that [`find::game`](crate::cli::host::game::find::game) would, as of the last
+/// Returns the game that [`find::game`](crate::cli::game::find::game) would, as of the last
 /// stored block. Returns `None` if the journal has no game.
 pub(crate) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Option<GameView>> {
     if !data_dir.has_genesis() {
@@ -80,8 +80,8 @@ fn complete(mut night: GameView, next: &GameView) -> GameView {
 
 #[cfg(test)]
 mod tests {
+    use super::super::tests::game;
     use super::*;
-    use crate::cli::commands::hosting::standings::tests::game;
 
     #[test]
     fn results_from_the_block_that_starts_the_next_night_count_for_the_earlier_one() {

@@ -1,0 +1,64 @@
+//! `relay`: forwards a network's messages until it receives a signal.
+
+use bitcraps_host::api::night::counted;
+use bitcraps_host::net::tcp::Limits;
+use bitcraps_tokio::config::Settings;
+use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio::ticket::{RoutedTicket, Ticket};
+
+use crate::cli::args::Join;
+use crate::cli::exit::Usage;
+use crate::cli::keys;
+use crate::cli::node::{accept_routes, check_exit, print_ready, stop};
+use crate::cli::output::{Output, aside};
+use crate::cli::sys::{Signals, supervisor};
+
+fn read(arguments: &Join) -> Result<RoutedTicket, Usage> {
+    arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
+}
+
+pub(crate) async fn run(
+    mut config: Settings,
+    arguments: Join,
+    output: Output,
+) -> anyhow::Result<()> {
+    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
+    let ticket = invitation.ticket;
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if data_dir.has_genesis() {
+        let directory = data_dir.directory().display();
+        let text =
+            format!("{directory} belongs to a node; choose another --data-dir for the relay");
+        return Err(Usage(text).into());
+    }
+    if ticket.key.is_some() || ticket.voucher.is_some() || pass.is_some() {
+        aside(
+            "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
+             Create a relay ticket with: bitcraps invite --relay",
+        );
+    }
+    if !config.plugins.value.is_empty() {
+        aside("warning: relays do not run plugins");
+    }
+    let for_relay = Ticket { key: None, voucher: None, ..ticket };
+    data_dir.accept(&for_relay)?;
+    accept_routes(&data_dir, &routes)?;
+    let mut signals = Signals::new()?;
+    config.choose_port(&data_dir);
+    let passphrase = keys::passphrase(&data_dir)?;
+    let (identity, _) = keys::load_or_create(&data_dir, passphrase.as_ref())?;
+    Limits::reserve_files(&config);
+    let running = Running::launch_relay(&config, &for_relay, identity).await?;
+    print_ready(&running, output)?;
+    tokio::select! {
+        exit = running.ended() => check_exit(exit, running.handle())?,
+        () = supervisor::watch(running.handle().clone()) => {}
+        () = signals.recv() => {}
+    }
+    supervisor::notify_stopping();
+    let carried = running.handle().status().relay.map_or(0, |relay| relay.carried);
+    let printed = output.words(&format!("stopping; relayed {}", counted(carried, "message")));
+    stop(running).await?;
+    Ok(printed?)
+}

@@ -1,0 +1,78 @@
+//! Reads house rules from a preset or a file, and applies the options that override them.
+
+use std::path::Path;
+
+use bitcraps_host::ambiguity::{self, read_as};
+use bitcraps_host::user_file;
+use bitcraps_protocol::craps::Rules;
+use bitcraps_tokio::house::{BadField, House};
+
+use super::args::HouseOptions;
+use super::exit::Usage;
+use super::output::aside;
+
+/// Returns the validated rules of a preset or a file, or the standard rules.
+pub(crate) fn rules(named: Option<&Path>) -> anyhow::Result<Rules> {
+    let house = house(named)?;
+    Ok(house.rules("").map_err(|bad| invalid_rules(named, &bad))?)
+}
+
+/// Returns the preset that `--rules` names, if it is one.
+fn preset(named: &Path) -> Option<House> {
+    named.to_str().map(House::preset).filter(|house| house.unchecked("").is_ok())
+}
+
+/// Like [`rules`], but not validated yet, so that options can override them.
+fn house(named: Option<&Path>) -> anyhow::Result<House> {
+    let Some(path) = named else { return Ok(House::default()) };
+    if let Some(preset) = preset(path) {
+        if path.is_file() {
+            let name = path.to_string_lossy();
+            let warning = read_as(&name, "the preset", &format!("write ./{name} for the file"));
+            aside(&format!("warning: --rules: {warning}"));
+        }
+        return Ok(preset);
+    }
+    let text = user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| {
+        let presets = Rules::PRESETS.join(" or ");
+        Usage(format!("{error}; give a file, or {presets}"))
+    })?;
+    let (house, warnings) =
+        House::parse_with_warnings(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?;
+    for warning in warnings {
+        aside(&format!("warning: {}: {warning}", path.display()));
+    }
+    Ok(house)
+}
+
+/// Creates a usage error for invalid house rules, naming their file.
+fn invalid_rules(named: Option<&Path>, bad: &BadField) -> Usage {
+    Usage(match named {
+        Some(path) => format!("{}: {bad}", path.display()),
+        None => bad.reason.clone(),
+    })
+}
+
+/// Returns the named rules, overridden by the other options.
+pub(crate) fn house_rules(options: &HouseOptions) -> anyhow::Result<Rules> {
+    let HouseOptions { min, max, odds, betting_time, rules } = options;
+    let mut house = house(rules.as_deref())?;
+    if min.is_some() || max.is_some() {
+        house.set_limits(*min, *max);
+    }
+    if let Some(odds) = odds {
+        if let Some(warning) = ambiguity::odds(odds, None) {
+            aside(&format!("warning: --odds: {warning}"));
+        }
+        house.set_odds(odds);
+    }
+    if let Some(seconds) = betting_time {
+        house.set_window(u64::from(*seconds) * 1000);
+    }
+    Ok(house.rules("").map_err(|bad| invalid_rules(rules.as_deref(), &bad))?)
+}
+
+/// Whether `--rules` names a file rather than a preset.
+pub(crate) fn has_rules_file(options: &HouseOptions) -> bool {
+    options.rules.as_deref().is_some_and(|named| preset(named).is_none())
+}
