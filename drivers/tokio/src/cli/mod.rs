@@ -21,6 +21,7 @@ mod freshness;
 mod game;
 mod house_rules;
 mod keys;
+mod log_target;
 mod manual;
 mod measure;
 mod night;

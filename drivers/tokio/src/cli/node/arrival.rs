@@ -9,6 +9,7 @@ use bitcraps_tokio::runtime::{ClaimState, GroupClaim, Running};
 use serde_json::json;
 use tokio::time::sleep;
 
+use crate::cli::log_target;
 use crate::cli::output::{Output, aside, labels, plain};
 
 /// The interval for checking whether the account exists, or the link has been renewed.
@@ -92,7 +93,7 @@ impl Arrival {
             _ => report.to_string(),
         };
         if let Err(error) = self.output.answer(&json!({ "game": report }), words) {
-            tracing::debug!(%error, "cannot write to standard output");
+            tracing::debug!(target: log_target::ARRIVAL, %error, "cannot write to standard output");
         }
         if state.is_member() && !self.output.json && self.name.is_none() && self.is_unnamed().await
         {

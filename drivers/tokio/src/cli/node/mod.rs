@@ -29,6 +29,7 @@ use tokio::time::timeout;
 use self::arrival::Arrival;
 use super::exit::Stopped;
 use super::keys;
+use super::log_target;
 use super::output::words::short;
 use super::output::{Output, abstention, aside, quantity};
 use super::restore::{advice, backup_wait};
@@ -230,7 +231,7 @@ async fn take_chips(running: &Running, output: Output) {
         Err(error) => output.words(&format!("cannot redeem the ticket's chips: {error}")),
     };
     if let Err(error) = printed {
-        tracing::debug!(%error, "cannot write to standard output");
+        tracing::debug!(target: log_target::NODE, %error, "cannot write to standard output");
     }
 }
 

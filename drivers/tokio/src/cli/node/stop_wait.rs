@@ -15,6 +15,7 @@ use tokio::signal::ctrl_c;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
+use crate::cli::log_target;
 use crate::cli::output::aside;
 
 /// The limits for the queries behind the warnings of a stopping node.
@@ -82,7 +83,11 @@ async fn expiry(handle: &Handle, limits: Limits) -> Activity {
     };
     // A task would find the runtime's threads busy with waking it.
     if let Err(error) = thread::Builder::new().name("bitcraps-stop".to_owned()).spawn(watch) {
-        tracing::warn!(%error, "cannot start a thread; raise the process limit");
+        tracing::warn!(
+            target: log_target::STOP_WAIT,
+            %error,
+            "cannot start a thread; raise the process limit"
+        );
         sleep(limits.usual).await;
     }
     expired.await.unwrap_or(Activity::Idle)

@@ -14,6 +14,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 
 use crate::cli::exit::Usage;
+use crate::cli::log_target;
 use crate::cli::output::words::short;
 use crate::cli::output::{Output, absence, aside, labels};
 
@@ -187,6 +188,6 @@ fn say(output: Output, text: &str) {
     if output.json {
         aside(text);
     } else if let Err(error) = output.words(text) {
-        tracing::debug!(%error, "cannot write to standard output");
+        tracing::debug!(target: log_target::VALIDATORS, %error, "cannot write to standard output");
     }
 }

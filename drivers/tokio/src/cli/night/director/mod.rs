@@ -49,6 +49,7 @@ use crate::cli::bot::humans::Humans;
 use crate::cli::exit::{cause, sentence};
 use crate::cli::game::standings;
 use crate::cli::game::unseat::remove_and_readmit;
+use crate::cli::log_target;
 use crate::cli::output::aside;
 use crate::cli::output::hosting::LOBBY;
 use crate::cli::requests::{RETRIES, execute};
@@ -331,8 +332,15 @@ impl<'a> Driver<'a> {
             self.note_change();
         }
         match (std::mem::replace(&mut self.is_lobby_logged, state.plan.lobby), state.plan.lobby) {
-            (false, true) => tracing::info!("the night is {LOBBY}: `bitcraps game start`"),
-            (true, false) => tracing::info!("the night has left the lobby"),
+            (false, true) => {
+                tracing::info!(
+                    target: log_target::DIRECTOR,
+                    "the night is {LOBBY}: `bitcraps game start`"
+                )
+            }
+            (true, false) => {
+                tracing::info!(target: log_target::DIRECTOR, "the night has left the lobby")
+            }
             (false, false) | (true, true) => {}
         }
         self.warn_of_absence(&scene);
@@ -532,7 +540,10 @@ impl<'a> Driver<'a> {
         if link.take_pause(table) {
             return Ok(Box::pin(self.step(Input::HostPaused)).await?);
         }
-        tracing::info!("restarting the betting time for a player's first stake");
+        tracing::info!(
+            target: log_target::DIRECTOR,
+            "restarting the betting time for a player's first stake"
+        );
         let paused = self.client.submit(OperationRequest::Pause { table }, false).await;
         // This one was not the host's. A later one is, and stays for the next step.
         link.take_pause(table);
@@ -562,16 +573,24 @@ impl<'a> Driver<'a> {
             Action::Resume => OperationRequest::Resume { table },
             Action::RestartBetting => {
                 if let Err(error) = self.restart_betting().await {
-                    tracing::debug!(%error, "the betting time was not restarted");
+                    tracing::debug!(
+                        target: log_target::DIRECTOR,
+                        %error,
+                        "the betting time was not restarted"
+                    );
                 }
                 return;
             }
             Action::DeclineRebuy(player) => OperationRequest::Decline { player },
             Action::TopUp { player, amount } => OperationRequest::Grant { player, amount },
             Action::Unseat(player) => {
-                tracing::info!(%player, "freeing the seat of a player who is offline");
+                tracing::info!(
+                    target: log_target::DIRECTOR,
+                    %player,
+                    "freeing the seat of a player who is offline"
+                );
                 if let Err(error) = remove_and_readmit(&self.client, table, &player).await {
-                    tracing::debug!(%error, "the seat was not freed");
+                    tracing::debug!(target: log_target::DIRECTOR, %error, "the seat was not freed");
                 }
                 return;
             }
@@ -593,7 +612,11 @@ impl<'a> Driver<'a> {
         };
         // The state may have changed since the scene. The next step decides again.
         if let Err(error) = execute(&self.client, operation).await {
-            tracing::debug!(%error, "an action of the host's program was rejected");
+            tracing::debug!(
+                target: log_target::DIRECTOR,
+                %error,
+                "an action of the host's program was rejected"
+            );
             if is_top_up && self.top_ups.on_error(&error) {
                 let cause = sentence(&error);
                 aside(&format!("warning: a player lacks equal chips until you can pay: {cause}"));

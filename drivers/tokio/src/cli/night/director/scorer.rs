@@ -10,6 +10,7 @@ use bitcraps_protocol::time::BlockTime;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::oneshot;
 
+use crate::cli::log_target;
 use crate::cli::output::aside;
 
 /// The node cannot supply a receipt yet. The next step tries again.
@@ -84,7 +85,12 @@ async fn fetch(client: &Client, table: TableId, round: u64) -> Result<Option<Rol
         Ok(view) => Ok(Some(roll_of(&view).expect("the node has verified its receipt"))),
         Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
         Err(error) => {
-            tracing::info!(%error, roll = round, "the tournament's scores wait for a receipt");
+            tracing::info!(
+                target: log_target::SCORER,
+                %error,
+                roll = round,
+                "the tournament's scores wait for a receipt"
+            );
             Err(Busy)
         }
     }
