@@ -1,4 +1,4 @@
-//! What follows a tournament, as text: the awards, the wins across nights, and the requests for a
+//! Text for the end of a tournament: the awards, the wins across nights, and the requests for a
 //! rematch. The core decides all three.
 
 use std::cmp::Reverse;

@@ -20,7 +20,7 @@ pub(super) type Audience = BTreeSet<(String, bool)>;
 
 /// The notices about one subject.
 pub(super) struct Announcer {
-    /// What players assume without a notice, so it is not repeated.
+    /// The notice that players assume if they get none, so it is not repeated.
     assumed: String,
     notice: String,
     sent_at: Instant,

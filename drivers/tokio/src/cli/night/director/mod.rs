@@ -127,7 +127,9 @@ impl<'a> Driver<'a> {
         let Scene { started_ms, members, .. } = scene;
         director.start(options, started_ms);
         let last = stored.results().last().cloned().unwrap_or_default();
-        let is_lost = last.started_ms != started_ms && members.values().any(|it| it.has_bet);
+        // A night without bets has no scores to lose.
+        let has_bets = members.values().any(|member| member.has_bet);
+        let is_lost = last.started_ms != started_ms && has_bets;
         if is_lost && options.tournament.is_some() {
             aside(
                 "warning: the file `nights` lacks this night, so its tournament starts again, unless \
@@ -214,6 +216,7 @@ impl<'a> Driver<'a> {
             let tick_at = self.pace.deadline();
             let input = tokio::select! {
                 Some((table, input)) = chat.recv() => {
+                    // A request in another table's chat is not meant for this night.
                     if table.is_none_or(|table| table == self.table) { input } else { Input::Tick }
                 }
                 Some(PendingNightRequest { request, reply }) = requests.next() => {
@@ -301,6 +304,7 @@ impl<'a> Driver<'a> {
         }
         // Stored first, so that a start after a crash completes the rematch with them.
         self.step(Input::RematchChosen { equal_chips }).await?;
+        // A tournament's rematch always begins in the lobby, so that nobody misses a stake.
         let lobby = lobby || self.director.settings().tournament.is_some();
         let chosen = self.director.settings();
         let is_fair = chosen.is_fair && chosen.tournament.is_some();
@@ -313,11 +317,13 @@ impl<'a> Driver<'a> {
 
     async fn step(&mut self, input: Input) -> Result<(), RequestError> {
         let link = self.running.night();
+        // The scene does not show who has paused the table, so the director hears that first.
         if link.take_pause(self.table) {
             Box::pin(self.step(Input::HostPaused)).await?;
         }
         self.top_ups.on_pending(self.running.handle().status().waiting_transactions);
         let scene = self.read().await.ok_or_else(RequestError::halted)?;
+        // The player who asks has missed the notice that breaks are off.
         if self.breaks_off && matches!(input, Input::BreakRequested(_)) {
             self.breaks_announcer.request();
         }
@@ -350,7 +356,10 @@ impl<'a> Driver<'a> {
         let wanted = Wanted { count, table: self.table, buy_in: scene.buy_in, has_equal_chips };
         self.bots.send_if_modified(|bots| std::mem::replace(bots, wanted) != wanted);
         self.announce(&scene, &state).await;
-        self.close_due_at.take_if(|_| !actions.contains(&Action::Close));
+        // If the close is called off, a later one gets the full time for its final notices.
+        if !actions.contains(&Action::Close) {
+            self.close_due_at = None;
+        }
         let is_waiting = self.is_waiting(&state.plan) || !actions.is_empty();
         for action in actions {
             self.perform(action).await;
@@ -431,13 +440,15 @@ impl<'a> Driver<'a> {
         let players = scene.members.iter().filter(|(key, _)| **key != host);
         let surpluses = players.map(|(key, member)| (key.clone(), member.surplus())).collect();
         let scope = Scope { host, table, started_ms: scene.started_ms };
+        // Only an open table has bans. The last ones are kept for a rematch.
         if let Some(bans) = bans {
             self.bans = bans;
             is_behind |= self.received.follow(&self.client, scope, surpluses);
         } else if !self.director.is_closed() {
             self.received.finish(&self.client, scope, surpluses).await;
             // A win and a loss between two steps leave no trace in the standings.
-            let even = scene.members.iter().filter(|(_, it)| it.takes_part && !it.has_bet);
+            let even =
+                scene.members.iter().filter(|(_, member)| member.takes_part && !member.has_bet);
             let even = even.map(|(key, _)| key.clone()).collect();
             for key in
                 standings::bettors(&self.client, table, scene.started_ms..u64::MAX, even).await
@@ -468,6 +479,7 @@ impl<'a> Driver<'a> {
                 self.stored = director;
                 self.has_storage_failed = false;
             }
+            // Every step tries again, so only the first failure in a row is reported.
             Err(error) if !std::mem::replace(&mut self.has_storage_failed, true) => {
                 let error = sentence(&error);
                 aside(&format!("warning: {error}; a restart would lose the night's goal"));
@@ -500,6 +512,7 @@ impl<'a> Driver<'a> {
         };
         let [lobby, equal_chips, contenders, received, offline] = &mut self.term_announcers;
         if post(&mut self.scores_announcer, Term::Tournament(plan.tournament.clone())).await {
+            // The two notices share a tag, and older programs read only the latest.
             contenders.displace();
         }
         let has_lobby = self.director.lobby() != Lobby::Unused;
@@ -561,6 +574,7 @@ impl<'a> Driver<'a> {
 
     async fn perform(&mut self, action: Action) {
         let is_top_up = matches!(action, Action::TopUp { .. });
+        // An earlier top-up may still be pending, and this one would pay it twice.
         if is_top_up && self.top_ups.is_blocked() {
             return;
         }
@@ -602,6 +616,7 @@ impl<'a> Driver<'a> {
                 let [_, _, contenders, ..] = &self.term_announcers;
                 let is_told =
                     self.scores_announcer.has_posted(&scores) && !contenders.is_displaced();
+                // A closed table has no chat, so the final scores go first.
                 if !is_told && waited < FINAL_NOTICE_TIMEOUT {
                     return;
                 }

@@ -56,8 +56,8 @@ pub(super) async fn read(handle: &Handle, bots: BTreeSet<String>) -> Option<Read
 /// Returns the host's links. Pages send heartbeats only `in_tournament`.
 pub(super) fn linked(handle: &Handle, in_tournament: bool) -> Linked {
     let links = handle.links();
-    let age = |link| links.heartbeat_age(link).filter(|_| in_tournament);
-    handle.status().peers.iter().map(|it| (it.peer.to_string(), age(it.link))).collect()
+    let age = |link| if in_tournament { links.heartbeat_age(link) } else { None };
+    handle.status().peers.iter().map(|peer| (peer.peer.to_string(), age(peer.link))).collect()
 }
 
 /// Whether any link is a page's, whose heartbeats can stop without a notice.
@@ -72,7 +72,8 @@ fn of_state(state: &State, time: BlockTime, host: PeerId) -> Option<Reading> {
     let keys =
         |players: &[Player]| players.iter().map(|player| PeerId(player.0).to_string()).collect();
     let table = state.table(id).map(|entry| &entry.table);
-    let bans = table.map(|it| Bans { removed: keys(it.removed()), muted: keys(it.muted()) });
+    let bans =
+        table.map(|table| Bans { removed: keys(table.removed()), muted: keys(table.muted()) });
     let entries = (game.clone(), state.table(id).cloned());
     Some(Reading { scene: Scene::of(state, time, host)?, table: id.0, bans, entries })
 }

@@ -42,6 +42,7 @@ pub(super) async fn recover(
     let night = NightId { host: handle.status().peer, started: BlockTime(scene.started_ms) };
     let (reply, held) = oneshot::channel();
     handle.query(move |node| drop(reply.send(node.night_records(night).cloned())));
+    // Without records, or once the node has stopped, there is nothing to wait for.
     let Ok(Some(dossier)) = held.await else { return true };
     let mut is_complete = true;
     for single in dossier.parts() {

@@ -34,8 +34,8 @@ pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
 pub(crate) fn load_recent(data_dir: &DataDir) -> anyhow::Result<Director> {
     let mut director = read(data_dir, FILE)?;
     // The main file has these results too once `host` has stored it.
-    if let Some(lost) =
-        read(data_dir, RECOVERED_NIGHTS).ok().filter(|it| *it != Director::default())
+    if let Ok(lost) = read(data_dir, RECOVERED_NIGHTS)
+        && lost != Director::default()
     {
         director.recover(&lost);
     }
@@ -57,6 +57,7 @@ pub(super) fn store(data_dir: &DataDir, director: &mut Director) -> anyhow::Resu
         let mut file = read_earlier(data_dir)?;
         for night in director.results().take(excess) {
             let line = serde_json::to_vec(night).expect("the results are plain data");
+            // A crash between the two writes leaves a night in both files.
             if !file.split(|byte| *byte == b'\n').any(|known| known == line) {
                 file = [&line[..], b"\n", &file].concat();
             }

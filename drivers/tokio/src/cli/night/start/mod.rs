@@ -40,7 +40,7 @@ const DEFAULT_BUY_IN: u64 = 1_000;
 /// A restart within this time of a night's start continues that night.
 const NIGHT_MS: u64 = 12 * 60 * 60 * 1000;
 /// So does a restart within this time of a roll.
-const BREAK_MS: u64 = 3 * 60 * 60 * 1000;
+const MAX_IDLE_MS: u64 = 3 * 60 * 60 * 1000;
 /// Rolls this recent do not count, because the house may have made them since this start.
 const STARTUP_MS: u64 = 60 * 1000;
 /// The time without a roll after which a start stops waiting for a table to close.
@@ -407,7 +407,7 @@ async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
     if now_ms < timeline.local_ms(game.started_ms).saturating_add(NIGHT_MS) {
         return true;
     }
-    let since = Some(timeline.block_ms(now_ms.saturating_sub(BREAK_MS)));
+    let since = Some(timeline.block_ms(now_ms.saturating_sub(MAX_IDLE_MS)));
     let query = HistoryQuery { table: Some(game.table), since, ..HistoryQuery::default() };
     // Without the history, the night's age decides.
     let bank = client.history(&query).await.ok().and_then(|history| history.bank);
