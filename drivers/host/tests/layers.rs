@@ -41,6 +41,25 @@ const TOKIO: &str = "
     compat
     api_client";
 
+const CLI: &str = "
+    dev manual screen
+    commands
+    night node
+    bot restore
+    game
+    house_rules keys session which_table
+    args requests
+    browser exit freshness outcome replay suspended
+    output
+    shell
+    environment events log_target measure sys";
+
+/// The groups of `bitcraps -h`.
+const COMMANDS: &str = "
+    start
+    hosting operate
+    account network play shell";
+
 const TOKIO_NODE: &str = "
     compat
     runtime
@@ -51,6 +70,8 @@ const TOKIO_NODE: &str = "
     features sys task";
 
 static CORE: LazyLock<Tree> = LazyLock::new(|| Tree::of_core(&source("protocol")));
+static PROGRAM: LazyLock<Tree> =
+    LazyLock::new(|| Tree::of_driver(&source("drivers/tokio"), "tokio"));
 
 #[test]
 fn driver_modules_use_only_lower_layers() {
@@ -60,6 +81,23 @@ fn driver_modules_use_only_lower_layers() {
         let tree = Tree::of_driver(&source(&format!("drivers/{driver}")), driver);
         assert_eq!(tree.violations(&[], table), [""; 0], "in drivers/{driver}");
     }
+}
+
+#[test]
+fn cli_modules_use_only_lower_layers() {
+    assert_eq!(PROGRAM.cycles(&["cli"]), [""; 0], "in a cycle");
+    assert_eq!(PROGRAM.violations(&["cli"], CLI), [""; 0]);
+    assert_eq!(PROGRAM.violations(&["cli", "commands"], COMMANDS), [""; 0]);
+    for group in COMMANDS.split_whitespace() {
+        assert_eq!(PROGRAM.cycles(&["cli", "commands", group]), [""; 0], "in a cycle in {group}");
+    }
+}
+
+#[test]
+fn only_the_dispatcher_uses_the_host_command() {
+    assert_eq!(PROGRAM.users(&["cli", "commands", "start", "host"]), ["cli"]);
+    // An import of the group would hide a use of `start::host`.
+    assert_eq!(PROGRAM.users(&["cli", "commands", "start"]), ["cli"]);
 }
 
 #[test]
@@ -140,6 +178,20 @@ fn cycles_and_table_errors_are_reported() {
         "stray is in the table 0 times",
     ];
     assert_eq!(tree.violations(&[], "gone high high\n left right\n low"), expected);
+}
+
+#[test]
+fn cycles_and_users_are_found_through_relative_paths() {
+    let sources = [
+        ("lib.rs", "mod cli { mod a; mod b; mod c; mod top; use self::a::A; }"),
+        ("cli/a.rs", "use super::b::B; mod inner { use super::A; }"),
+        ("cli/b.rs", "mod inner { fn f() { super::super::c::f(); } }"),
+        ("cli/c.rs", "use crate::cli::{a::A, b};"),
+        ("cli/top.rs", "use super::a;"),
+    ];
+    let tree = Tree::of_driver(write(&sources).path(), "it");
+    assert_eq!(tree.cycles(&["cli"]), ["a", "b", "c"]);
+    assert_eq!(tree.users(&["cli", "a"]), ["cli", "cli::c", "cli::top"]);
 }
 
 fn source(package: &str) -> PathBuf {
@@ -281,6 +333,37 @@ impl Tree {
             (!is_allowed).then(|| format!("{} uses {}", from.join("::"), to.join("::")))
         }));
         found.into_iter().collect()
+    }
+
+    /// Lists the children of `parent` that use themselves through their siblings.
+    fn cycles(&self, parent: &[&str]) -> Vec<&str> {
+        let edges = self.uses.iter().filter_map(|Use { from, to, .. }| {
+            let user = below(from, parent)?.first()?.as_str();
+            let used = below(to, parent)?.first()?.as_str();
+            (user != used).then_some((user, used))
+        });
+        let mut reaches: BTreeSet<_> = edges.collect();
+        let children: BTreeSet<_> = reaches.iter().map(|(user, _)| *user).collect();
+        // Warshall's algorithm for the transitive closure.
+        for &via in &children {
+            for &user in &children {
+                for &used in &children {
+                    if reaches.contains(&(user, via)) && reaches.contains(&(via, used)) {
+                        reaches.insert((user, used));
+                    }
+                }
+            }
+        }
+        children.into_iter().filter(|&child| reaches.contains(&(child, child))).collect()
+    }
+
+    /// Lists the modules outside `module` that use it, or anything in it.
+    fn users(&self, module: &[&str]) -> Vec<String> {
+        let uses = self.uses.iter().filter(|Use { from, to, .. }| {
+            below(to, module).is_some() && below(from, module).is_none()
+        });
+        let users: BTreeSet<_> = uses.map(|path| path.from.join("::")).collect();
+        users.into_iter().collect()
     }
 
     /// Records a path if it starts with `crate`, `self`, `super` or the crate's name.
