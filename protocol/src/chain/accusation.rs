@@ -1,7 +1,8 @@
 //! Proofs of validator misbehaviour, and their consequences (`docs/epochs.md`, V1 to V5).
 //!
 //! A proof consists of statements that the validator signed and that no honest validator signs in
-//! any state, so it can be verified without context.
+//! any state, so it can be verified without context. Only a restore from a backup can make an
+//! honest validator sign them (V5).
 
 use alloc::boxed::Box;
 
@@ -234,7 +235,8 @@ impl Execution<'_> {
             _ => None,
         };
         let past = Past { view: self.slot.view, height: self.slot.height, end_of: &end_of };
-        // V5 is policy: such an accusation is valid, but gets neither a proposal nor a vote.
+        // V5 is policy: such an accusation is valid, but gets neither a proposal nor a vote. Only a
+        // leader that is choosing transactions rejects it here.
         if accusation.may_stem_from_restore(&past) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NothingToProve);

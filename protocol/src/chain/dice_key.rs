@@ -134,7 +134,8 @@ impl Execution<'_> {
         for (version, dealers) in forgotten {
             self.forget_deals(&generation, version, dealers);
         }
-        // The key was retired in this block, and a pending roll is stranded under it (F2).
+        // The key was retired in this block while a roll still needs it. Approvals that were given
+        // before the fault was known must not cause a redraw (`docs/epochs.md`, F2).
         if generation.retired.contains_key(&version) {
             self.restart_changes();
         }

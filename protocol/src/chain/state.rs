@@ -256,6 +256,7 @@ impl StateEntry {
         let Some(TableEntry { name, owner, table }) = self.table() else {
             return Hash::of(DIGEST, &(key, self));
         };
+        // The same bytes as above, but the table's house rules are not encoded again.
         Hash::of_bytes(DIGEST, &table.encode_after(&encode(&(key, TABLE, name, owner))))
     }
 }

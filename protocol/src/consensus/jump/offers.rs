@@ -128,7 +128,8 @@ impl Consensus {
         finalized: View,
         target: View,
     ) {
-        // Anybody can replay an offer from another time or branch.
+        // Anybody can replay an offer from another time or branch. A validator that may have lost
+        // blocks cannot tell which views are recent.
         let is_recent = finalized.0.abs_diff(self.tree.root().view.0) <= VIEW_WINDOW;
         if !self.is_possible_target(author, target) || !(is_recent || self.is_in_doubt()) {
             return;
@@ -221,8 +222,8 @@ impl Consensus {
         Some(Message::Testimony(offer))
     }
 
-    /// Sends an [`OPEN_OFFER`] to the validators that know no other. A newer one would take it for
-    /// consent to any target.
+    /// Sends an [`OPEN_OFFER`] to the validators that know no other offer. A validator of a newer
+    /// release would take it for consent to any target.
     pub(super) fn answer_open_offers(&mut self) {
         if self.withholds_offer() {
             return;

@@ -117,7 +117,7 @@ pub struct LightNode {
     follower: Follower,
     genesis_root: Hash,
     peers: BTreeMap<LinkId, Peer>,
-    /// The highest place that a peer has been given in the orders for requests.
+    /// The latest turn given to a peer. Peers are asked in the order of their turns.
     last_turn: u64,
     poll_at: Time,
     poll_interval: Duration,
