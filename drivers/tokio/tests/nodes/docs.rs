@@ -1,13 +1,13 @@
 //! Checks the repository's documentation: links and their anchors, the pages that source files
 //! cite, the code and tests that the specification cites, and its list of hash contexts. Also
-//! checks that `bitcraps manual` leads to every page.
+//! checks that `bitcraps manual` leads to every page, searches, and shows the book.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use crate::cli::blocking::{answer, run};
+use crate::cli::blocking::{answer, json, run};
 
 /// The searched directories. Anything else in the root may be a user's own.
 const SOURCES: [&str; 7] = [".ci", ".github", "benches", "drivers", "fuzz", "protocol", "sim"];
@@ -169,24 +169,148 @@ fn program_finds_parts_links_and_phrases_despite_invalid_settings() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
-fn program_on_a_terminal_opens_the_installed_book() {
-    let prefix = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let bin = prefix.path().join("bin");
-    let page = prefix.path().join("share/doc/bitcraps/manual/protocol/docs/tour.html");
-    for directory in [&bin, page.parent().unwrap()] {
-        fs::create_dir_all(directory).unwrap();
+fn search_leads_with_a_guide_and_shows_its_context() {
+    let home = tempfile::tempdir().unwrap();
+    for query in ["forgot password", "uninstall", "lost laptop", "retry payment", "tournament"] {
+        let found = json(home.path(), &["manual", query]);
+        let field = |name: &str| found["results"][0][name].as_str().unwrap();
+        assert!(["Start", "Play", "Host", "Operate"].contains(&field("part")), "{query}: {found}");
+        assert_ne!(field("topic"), "upgrading", "{query}");
+        let lines: Vec<_> = found["text"].as_str().unwrap().lines().collect();
+        assert_eq!(lines[2].split_whitespace().next(), Some(field("topic")));
+        assert_eq!(lines[3].trim(), field("context"));
+        assert_eq!(found.get("book"), Some(&serde_json::Value::Null));
     }
-    fs::hard_link(crate::cli::BITCRAPS, bin.join("bitcraps")).unwrap();
-    // The browser is a shell, which runs the page.
-    std::os::unix::fs::symlink("/bin/bash", bin.join("xdg-open")).unwrap();
-    fs::write(&page, ": >opened").unwrap();
-    let terminal = fs::File::options().read(true).write(true).open("/dev/ptmx").unwrap();
-    let mut command = std::process::Command::new(bin.join("bitcraps"));
-    command.args(["manual", "tour"]).env_clear().env("PATH", &bin).current_dir(&bin);
-    let mut program = crate::process::Process::spawn(command.stdout(terminal));
-    crate::cluster::block_until("the browser has the page", || bin.join("opened").metadata().ok());
-    assert!(program.child.wait().unwrap().success());
+}
+
+#[test]
+fn search_names_every_page_with_a_substring() {
+    let home = tempfile::tempdir().unwrap();
+    let summary = ROOT.join("drivers/docs/book/SUMMARY.md");
+    let pages = links(&FILES[&summary]).into_iter().map(|link| resolve(&summary, link).unwrap());
+    let expected = pages.filter(|page| FILES[page].to_lowercase().contains("ournamen")).count();
+    let found = answer(home.path(), &["manual", "OURNAMEN"]);
+    assert_eq!(found.lines().filter(|line| line.starts_with("  ")).count(), expected, "{found}");
+}
+
+#[test]
+fn long_query_is_not_repeated_in_full() {
+    let home = tempfile::tempdir().unwrap();
+    let output = run(home.path(), &["manual", &"xyzzy ".repeat(4_000)]);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(output.stderr.len() < 1_000, "{} bytes", output.stderr.len());
+}
+
+/// `manual` on a terminal, with the book in a hidden folder and a script for `xdg-open`.
+#[cfg(target_os = "linux")]
+mod on_a_terminal {
+    use std::fs::{self, File};
+    use std::io::{Read as _, Write as _};
+    use std::net::TcpStream;
+    use std::process::{Command, Stdio};
+
+    use tempfile::TempDir;
+
+    use crate::cluster::block_until;
+    use crate::process::Process;
+
+    const PAGE: &str = "<h1>The tour</h1>";
+    /// It opens at the tour. Its text starts with its name, and fits the terminal's buffer.
+    const PART: &str = "Design";
+
+    struct Installation {
+        /// Removing it also ends the book's server.
+        prefix: TempDir,
+        program: Process,
+        terminal: File,
+    }
+
+    impl Installation {
+        fn show(topic: &str, opener: &str, display: &str) -> Self {
+            let prefix = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+            let bin = prefix.path().join("bin");
+            let page = prefix.path().join("share/doc/bitcraps/manual/protocol/docs/tour.html");
+            for directory in [&bin, page.parent().unwrap()] {
+                fs::create_dir_all(directory).unwrap();
+            }
+            fs::write(page, PAGE).unwrap();
+            fs::hard_link(crate::cli::BITCRAPS, bin.join("bitcraps")).unwrap();
+            // A shell writes the script: another test's child could inherit our open file, which
+            // would make the script busy.
+            let write = r#"printf '#!/bin/sh\n%s\n' "$0" >xdg-open && chmod +x xdg-open"#;
+            let written = Command::new("sh").args(["-c", write, opener]).current_dir(&bin).status();
+            assert!(written.unwrap().success());
+            // The master of a pseudo-terminal reads back the echo of what is written to it.
+            let terminal = File::options().read(true).write(true).open("/dev/ptmx").unwrap();
+            let mut command = Command::new(bin.join("bitcraps"));
+            command.args(["manual", topic]).current_dir(&bin);
+            command.env_clear().env("PATH", &bin).env("DISPLAY", display);
+            command.stdout(terminal.try_clone().unwrap()).stderr(Stdio::piped());
+            Self { program: Process::spawn(&mut command), prefix, terminal }
+        }
+
+        fn opened_link(&self) -> Option<String> {
+            let link = fs::read_to_string(self.prefix.path().join("bin/opened")).ok()?;
+            link.strip_suffix('\n').map(str::to_owned)
+        }
+
+        /// Returns the program's notices, and whether it has printed the text of [`PART`].
+        fn finish(&mut self) -> (String, bool) {
+            let notices = self.program.read_stderr();
+            assert!(self.program.child.wait().unwrap().success(), "{notices}");
+            self.terminal.write_all(b"END").unwrap();
+            let mut screen = Vec::new();
+            while !screen.ends_with(b"END") && screen.len() < PART.len() {
+                let mut byte = [0];
+                self.terminal.read_exact(&mut byte).unwrap();
+                screen.extend(byte);
+            }
+            (notices, screen == PART.as_bytes())
+        }
+    }
+
+    fn get(address: &str, path: &str) -> String {
+        let mut stream = TcpStream::connect(address).unwrap();
+        stream.write_all(format!("GET /{path} HTTP/1.1\r\n\r\n").as_bytes()).unwrap();
+        std::io::read_to_string(stream).unwrap()
+    }
+
+    #[test]
+    fn browser_gets_the_book_without_reading_its_files() {
+        let mut installation = Installation::show("tour#dice", r#"echo "$1" >opened"#, ":0");
+        let link = block_until("the browser has a link", || installation.opened_link());
+        let (address, path) = link.strip_prefix("http://").unwrap().split_once('/').unwrap();
+        assert!(address.starts_with("127.0.0.1:"), "{link}");
+        assert_eq!(path, "protocol/docs/tour.html#dice");
+        assert!(get(address, "protocol/docs/tour.html").ends_with(PAGE));
+        let (notices, has_printed) = installation.finish();
+        assert!(notices.starts_with(&format!("opening {link}\n")) && !has_printed, "{notices}");
+
+        // The server outlives the command, but not the book.
+        assert!(get(address, "protocol/docs/tour.html").ends_with(PAGE));
+        assert!(get(address, "../../../../bin/opened").starts_with("HTTP/1.1 404"));
+        drop(installation);
+        block_until("the server ends", || TcpStream::connect(address).err());
+    }
+
+    #[test]
+    fn text_is_printed_if_the_opener_fails() {
+        let (notices, has_printed) = Installation::show(PART, "exit 3", ":0").finish();
+        assert!(notices.contains("xdg-open: exit status: 3") && has_printed, "{notices}");
+    }
+
+    #[test]
+    fn text_is_printed_if_no_browser_asks_for_the_page() {
+        let (notices, has_printed) = Installation::show(PART, "exit 0", ":0").finish();
+        assert!(notices.contains("no browser has asked") && has_printed, "{notices}");
+    }
+
+    #[test]
+    fn text_is_printed_without_a_desktop() {
+        let mut installation = Installation::show(PART, r#"echo "$1" >opened"#, "");
+        assert_eq!(installation.finish(), (String::new(), true));
+        assert_eq!(installation.opened_link(), None);
+    }
 }
 
 #[test]

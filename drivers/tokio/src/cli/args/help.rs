@@ -22,12 +22,15 @@ Exit codes: 0 success, 1 rejected, failed or negative result, 2 usage or configu
 
 pub(super) const MANUAL_HELP: &str = "\
 If the program was installed from a wheel or an archive, this opens the illustrated book in a
-browser. Otherwise, and in a pipe, it prints the same pages as text.
+browser. Otherwise, in a pipe, or if no browser opens, it prints the same pages as text. On Linux,
+a background process serves the book to this computer, and ends after an idle hour.
+
+Words that name no part or page are a search. It lists the best sections, with guides first.
 
 Examples:
   bitcraps manual host                  a part: play, host, operate, simulate, fuzz or embed
   bitcraps manual game-night | more     a page
-  bitcraps manual recovery phrase       the pages that mention a phrase";
+  bitcraps manual forgot my password    a search for some words, or a question";
 
 pub(super) const NETWORK_EXAMPLES: &str = "\
 Example with two validators, A and B:

@@ -277,7 +277,7 @@ pub(crate) enum Command {
     /// Read or search the manual, offline
     #[command(after_help = help::MANUAL_HELP)]
     Manual {
-        /// A part of the manual, a page, or a phrase to search for [default: the contents]
+        /// A part of the manual, a page, or words to search for [default: the contents]
         topic: Vec<String>,
         /// Print the text instead of opening a browser
         #[arg(long)]

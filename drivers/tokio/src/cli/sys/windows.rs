@@ -113,9 +113,23 @@ pub(crate) fn quote(text: &str) -> Option<String> {
     (!text.contains(['"', '\0'])).then(|| powershell::quote(text))
 }
 
-/// Opens a link in the default browser, without waiting for it.
-pub(crate) fn open_link(link: &str) -> anyhow::Result<()> {
+/// Whether any browser can read an installed file.
+pub(crate) const BROWSERS_READ_FILES: bool = true;
+
+/// Returns whether a browser's window would appear in front of the user.
+pub(crate) fn has_desktop() -> bool {
+    std::env::var_os("SSH_CONNECTION").is_none()
+}
+
+/// Opens a link in the default browser. Windows reports a failure at once.
+pub(crate) async fn open_link(link: &str) -> anyhow::Result<()> {
     Ok(open::that_detached(link)?)
+}
+
+/// Keeps a child from receiving the console's Ctrl-C.
+pub(crate) fn run_in_background(command: &mut tokio::process::Command) {
+    const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
+    command.creation_flags(CREATE_NEW_PROCESS_GROUP);
 }
 
 /// Keeps the machine from sleeping when idle, until it is dropped or the process ends.

@@ -133,10 +133,31 @@ pub(crate) fn split(line: &str) -> Option<Vec<String>> {
     shlex::split(line)
 }
 
-/// Opens a link in the default browser, without waiting for it.
-pub(crate) fn open_link(link: &str) -> anyhow::Result<()> {
+/// Whether any browser can read an installed file. On Linux, a snap or a Flatpak cannot.
+pub(crate) const BROWSERS_READ_FILES: bool = cfg!(target_os = "macos");
+
+/// Returns whether a browser's window would appear in front of the user.
+pub(crate) fn has_desktop() -> bool {
+    let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    if cfg!(target_os = "macos") {
+        return !is_set("SSH_CONNECTION");
+    }
+    // WSL opens the browser of Windows.
+    ["DISPLAY", "WAYLAND_DISPLAY", "WSL_DISTRO_NAME"].into_iter().any(is_set)
+}
+
+/// Opens a link in the default browser, and waits for the opener's result. `xdg-open` may run for
+/// as long as the browser, so callers need a timeout, which leaves the browser running.
+pub(crate) async fn open_link(link: &str) -> anyhow::Result<()> {
     let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = Command::new(program);
     command.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.spawn().map(drop).context(program)
+    let status = command.status().await.context(program)?;
+    anyhow::ensure!(status.success(), "{program}: {status}");
+    Ok(())
+}
+
+/// Keeps a child from receiving the terminal's Ctrl-C, and from holding the current directory.
+pub(crate) fn run_in_background(command: &mut Command) {
+    command.process_group(0).current_dir("/");
 }
