@@ -40,7 +40,34 @@ test('the book is searchable from disk and on the site, and keeps to its policy'
     assert.deepEqual(problems, []);
     await assert.rejects(page.addScriptTag({ content: 'document.title = "ran"' }), /Content Security Policy/);
   }
+  await t.test('the search takes questions, leads with guides and shows context', () => checkQuestions(browser, site));
 });
+
+/** @param {import('playwright-core').Browser} browser @param {Site} site */
+async function checkQuestions(browser, site) {
+  const page = await browser.newPage({ offline: true });
+  const front = pathToFileURL(join(site.folder, 'manual/index.html'));
+  const results = page.locator('#mdbook-searchresults li');
+  const search = async (/** @type {string} */ query) => {
+    await page.goto(`${front}?search=${encodeURIComponent(query)}`);
+    await page.locator('#mdbook-searchresults-header', { hasText: 'search result' }).waitFor();
+  };
+  for (const query of ['forgot password', 'uninstall', 'lost laptop', 'retry payment', 'tournament', 'tourna']) {
+    await search(query);
+    assert.match(await results.first().locator('a').innerText(), /^(Start|Play|Host|Operate) » (?!Upgrading)/, query);
+    assert.match(await results.first().locator('.teaser').innerText(), /\w+ \w+/, query);
+  }
+  await search('how do I xyzzy?');
+  assert.equal(await results.count(), 0);
+
+  // The link leads to the section, and marks the manual's word instead of the question's.
+  await search('What if I forgot my PASSWORD?');
+  const trail = await results.first().locator('a').innerText();
+  await results.first().locator('a').click();
+  await page.locator('mark', { hasText: 'passphrase' }).first().waitFor();
+  assert.equal(await page.locator(':target').innerText(), trail.split(' » ').at(-1));
+  assert.equal(await page.locator('mark', { hasText: /^(i|if|my)$/i }).count(), 0);
+}
 
 test('the diagrams keep their text inside the frame in a wide font', async (t) => {
   const browser = await launch();
