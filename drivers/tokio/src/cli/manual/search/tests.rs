@@ -95,8 +95,8 @@ fn long_query_is_cut_off() {
 #[test]
 fn context_is_the_best_line_without_markup() {
     let text = "# Guide\n\n![Red walrus](a.png)\n\n```sh\n## code\n```\n\n\
-        A walrus. This long sentence is of no use for the question, and it fills the line. The\n\
-        **red** [`walrus`](a.html) sleeps.\n";
+        A walrus. This long sentence has nothing at all to do with the question, \
+        and only fills the line. The\n**red** [`walrus`](a.html) sleeps.\n";
     let pages = [page("Play", "Guide", text)];
     let hits = search(&pages, &rules(), "red walrus");
     let results: Vec<_> = hits.iter().map(|hit| (&hit.heading, hit.context.as_str())).collect();
