@@ -205,7 +205,9 @@ pub(super) const COMPLETIONS_HELP: &str = "\
 Examples:
   bitcraps completions bash > ~/.local/share/bash-completion/completions/bitcraps
   bitcraps completions zsh > ~/.zfunc/_bitcraps      with ~/.zfunc in $fpath
-  bitcraps completions fish > ~/.config/fish/completions/bitcraps.fish";
+  bitcraps completions fish > ~/.config/fish/completions/bitcraps.fish
+
+Create the file's folder first, with mkdir -p.";
 
 pub(super) const CHAT_HELP: &str = "\
 Examples:
