@@ -1,5 +1,5 @@
 //! Whole tournaments: the real director and real audits on real nodes, with crashes, restores,
-//! absent guests and a lying host (`docs/nights.md`). A game depends only on its seed.
+//! absent guests and a lying host (`docs/simulated-nights.md`). A game depends only on its seed.
 //!
 //! The checks of the [`world`](crate::world) assume one chain and their own workload, so these games
 //! have a network of their own. `plan` draws a game, `game` plays it, and `verdict` judges it.

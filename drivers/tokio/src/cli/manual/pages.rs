@@ -130,6 +130,11 @@ mod tests {
     }
 
     #[test]
+    fn name_that_several_pages_share_keeps_its_released_page() {
+        assert_eq!(find("nights").map(|page| page.path), Some("drivers/docs/reference/nights.md"));
+    }
+
+    #[test]
     fn printed_links_are_topics_of_their_targets() {
         for page in PAGES {
             let printed = page.text_with_unambiguous_links();
