@@ -55,13 +55,13 @@ async fn serve_and_open(url: &str) -> anyhow::Result<String> {
         Ok(Err(error)) => return Err(error),
         Err(_timeout) => false,
     };
-    let minutes = IDLE_TIMEOUT.as_secs() / 60;
-    let place = format!(
-        "{link}\nprocess {} serves the book to this computer until idle for {minutes} minutes",
-        server.detach()
-    );
+    // A slow browser may still come. Otherwise the server soon ends by itself.
+    let process = server.detach();
     if !is_shown {
-        bail!("no browser has asked for {place}");
+        bail!("no browser has asked for {link}");
     }
-    Ok(place)
+    let minutes = IDLE_TIMEOUT.as_secs() / 60;
+    Ok(format!(
+        "{link}\nprocess {process} serves the book to this computer until idle for {minutes} minutes"
+    ))
 }

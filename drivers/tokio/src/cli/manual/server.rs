@@ -11,6 +11,7 @@ use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::Duration;
 use std::{env, fs, future};
@@ -32,8 +33,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::cli::sys;
 
-/// The server ends after this time without a connection.
+/// The server ends after this time without serving a file.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+/// The server ends sooner if it is never used, as after a Ctrl-C that its parent does not survive.
+const FIRST_USE_TIMEOUT: Duration = Duration::from_secs(60);
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Further connections wait in the listener's queue.
@@ -94,22 +97,28 @@ pub(super) fn run(book: &Path) -> anyhow::Result<()> {
 
 async fn accept_until_idle(listener: &TcpListener, book: Arc<Path>) {
     let mut connections = JoinSet::new();
-    let mut last_use = Instant::now();
-    while last_use.elapsed() < IDLE_TIMEOUT && book.is_dir() {
+    let mut deadline = Instant::now() + FIRST_USE_TIMEOUT;
+    while Instant::now() < deadline && book.is_dir() {
         tokio::select! {
             Ok((stream, _)) = listener.accept(), if connections.len() < MAX_CONNECTIONS => {
-                last_use = Instant::now();
                 connections.spawn(serve_connection(stream, book.clone()));
             }
-            Some(_) = connections.join_next() => {}
+            Some(has_served) = connections.join_next() => {
+                if matches!(has_served, Ok(true)) {
+                    deadline = Instant::now() + IDLE_TIMEOUT;
+                }
+            }
             () = sleep(POLL_INTERVAL) => {}
         }
     }
 }
 
-async fn serve_connection(stream: TcpStream, book: Arc<Path>) {
+/// Answers one request, and returns whether it was for a file of the book.
+async fn serve_connection(stream: TcpStream, book: Arc<Path>) -> bool {
+    let has_served = AtomicBool::new(false);
     let service = service_fn(|request| {
         let response = respond(&book, request.uri().path());
+        has_served.store(response.status().is_success(), Ordering::Relaxed);
         if response.status().is_success() && is_from_graphical_browser(&request) {
             static REPORT: Once = Once::new();
             // The first process may have stopped waiting.
@@ -121,6 +130,7 @@ async fn serve_connection(stream: TcpStream, book: Arc<Path>) {
         http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
     // A failure concerns only that browser, which shows it.
     let _ = timeout(CONNECTION_TIMEOUT, connection).await;
+    has_served.load(Ordering::Relaxed)
 }
 
 fn is_from_graphical_browser<B>(request: &Request<B>) -> bool {
@@ -167,6 +177,8 @@ fn media_type(file: &Path) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
     use super::*;
 
     #[test]
@@ -188,15 +200,34 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn server_ends_when_idle_or_uninstalled() {
+    async fn server_ends_when_unused_or_uninstalled() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let book = tempfile::tempdir().unwrap();
-        for (path, lifetime) in
-            [(book.path().to_owned(), IDLE_TIMEOUT), (book.path().join("gone"), Duration::ZERO)]
-        {
+        for (path, lifetime) in [
+            (book.path().to_owned(), FIRST_USE_TIMEOUT),
+            (book.path().join("gone"), Duration::ZERO),
+        ] {
             let start = Instant::now();
             accept_until_idle(&listener, path.into()).await;
             assert!((lifetime..=lifetime + POLL_INTERVAL).contains(&start.elapsed()));
         }
+    }
+
+    #[tokio::test]
+    async fn server_ends_an_hour_after_its_last_file() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let book = tempfile::tempdir().unwrap();
+        fs::write(book.path().join("index.html"), "").unwrap();
+        let browse = async {
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            stream.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
+            stream.read_to_end(&mut Vec::new()).await.unwrap();
+            tokio::time::pause();
+            Instant::now()
+        };
+        let ((), used_at) = tokio::join!(accept_until_idle(&listener, book.path().into()), browse);
+        let early = IDLE_TIMEOUT - FIRST_USE_TIMEOUT;
+        assert!((early..=IDLE_TIMEOUT + 2 * POLL_INTERVAL).contains(&used_at.elapsed()));
     }
 }
