@@ -300,6 +300,7 @@ mod on_a_terminal {
     }
 
     #[test]
+    #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn text_is_printed_if_no_browser_asks_for_the_page() {
         let (notices, has_printed) = Installation::show(PART, "exit 0", ":0").finish();
         assert!(notices.contains("no browser has asked") && has_printed, "{notices}");
