@@ -354,10 +354,13 @@ impl Input {
             | Self::Prove(..)
             | Self::Subscribe(_)
             | Self::Dialer(..) => true,
-            Self::Event(event) => {
-                let kind = matches!(event, Event::Discovered { .. } | Event::Reachable { .. });
-                kind || matches!(event, Event::SnapshotWanted)
-            }
+            Self::Event(event) => matches!(
+                event,
+                Event::Discovered { .. }
+                    | Event::Reachable { .. }
+                    | Event::SnapshotWanted
+                    | Event::Tick
+            ),
             Self::LinkUp(_) => false,
         }
     }
@@ -366,11 +369,10 @@ impl Input {
 impl Shared {
     /// Adds a request. Returns it if there are too many or the inbox is closed.
     pub(crate) fn request(&self, input: Input) -> Result<(), Input> {
-        let mut state = lock(&self.state);
+        let state = lock(&self.state);
         if state.is_closed || state.requests >= REQUESTS {
             return Err(input);
         }
-        state.requests += 1;
         self.push(state, input);
         Ok(())
     }
@@ -456,6 +458,8 @@ impl Shared {
     }
 
     fn push(&self, mut state: MutexGuard<'_, State>, input: Input) {
+        // By the same rule as in `take`, so that the count returns to zero.
+        state.requests += usize::from(input.is_request());
         state.queue.push(input.source(), (Instant::now(), input));
         if !has(Bug::InputWakesNobody) {
             self.notify(state);
@@ -633,6 +637,17 @@ mod tests {
         assert!(shared.request(query()).is_err());
         assert_eq!(take(&mut inbox).len(), BATCH);
         assert!(shared.request(query()).is_ok());
+    }
+
+    #[test]
+    fn requested_ticks_are_limited_and_free_their_places() {
+        let mut inbox = Inbox::new();
+        let shared = inbox.shared();
+        for _ in 0..2 {
+            let ticks = (0..=REQUESTS).map(|_| shared.request(Input::Event(Event::Tick)));
+            assert_eq!(ticks.filter(Result::is_ok).count(), REQUESTS);
+            while !take(&mut inbox).is_empty() {}
+        }
     }
 
     #[test]
