@@ -49,6 +49,7 @@ const READY_MS = 60_000;
  * @property {(line: string) => void} tell Writes a line to its input.
  * @property {() => Promise<string>} nextLine Resolves with the next line that it prints.
  * @property {(text: string) => Promise<string>} lineWith Resolves with the next line that contains `text`.
+ * @property {() => string} output Returns all that it has printed.
  * @property {(signal?: NodeJS.Signals) => Promise<void>} stop
  */
 
@@ -89,6 +90,7 @@ export async function start([program = PROGRAM, ...words], ready) {
     tell: (words) => void child.stdin.write(`${words}\n`),
     nextLine: () => new Promise((resolve) => lines.once('line', resolve)),
     lineWith: (text) => new Promise((resolve) => lines.on('line', (line) => line.includes(text) && resolve(line))),
+    output: () => said,
     async stop(signal = 'SIGINT') {
       if (child.exitCode !== null || child.signalCode !== null) return;
       const over = new Promise((resolve) => child.once('exit', resolve));
@@ -314,8 +316,14 @@ export class Night {
   }
 
   /** Runs a command of the host's node. @param {string[]} words */
-  command(...words) {
-    return ask(join(this.folder, 'host'), words);
+  async command(...words) {
+    try {
+      return await ask(join(this.folder, 'host'), words);
+    } catch (error) {
+      if (!String(error).includes('"code":"halted"')) throw error;
+      // Only the host's log has the reason, and its folder is removed after the test.
+      throw new Error(`${String(error)}\nThe host printed:\n${this.#running?.output()}`, { cause: error });
+    }
   }
 
   /** Types a line into the host's console. @param {string} line */
