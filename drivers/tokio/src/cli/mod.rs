@@ -2,7 +2,7 @@
 //! a module for each group of `bitcraps -h`. Three commands have modules of their own: `play` is
 //! the terminal UI in [`screen`], [`dev`] the local test network, and [`manual`] the book.
 //!
-//! What several commands need is below them: [`night`] runs a hosted game, [`game`] reads and
+//! The code that commands share is below them: [`night`] runs a hosted game, [`game`] reads and
 //! describes one, [`node`] runs a node, and [`restore`] recovers one. [`args`] defines the command
 //! line, [`output`] prints results, and [`exit`] maps errors to messages and exit codes. [`sys`]
 //! has what differs between Unix and Windows.

@@ -25,7 +25,7 @@ const LENGTH_DISCOUNT: f32 = 0.6;
 /// How many words of the text a word of the heading, or of the page's title, counts for.
 const HEADING_WEIGHT: f32 = 5.0;
 const TITLE_WEIGHT: f32 = 0.5;
-/// What a word of the title adds for the text below it, which has no heading.
+/// The weight of a title's word for the text below it, which has no heading.
 const INTRODUCTION_WEIGHT: f32 = 2.0;
 /// The bonuses for a word in a heading, for two words side by side, and for words in one passage.
 const HEADING_BONUS: f32 = 0.5;
@@ -149,7 +149,7 @@ impl Candidate<'_> {
     }
 }
 
-/// What a query's terms are worth in this manual.
+/// The weights of a query's terms in this manual.
 struct Ranking<'a> {
     query: &'a Query<'a>,
     /// The value of each variant: more for a rare one, and 0 for one that no section has.

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 /// Later words of a query are ignored.
 const MAX_WORDS: usize = 40;
-/// What a synonym counts for, if the typed word counts 1.
+/// The weight of a synonym, relative to the typed word.
 const SYNONYM_WEIGHT: f32 = 0.75;
 
 /// The rules that this search shares with the book's. The book's README describes them.
