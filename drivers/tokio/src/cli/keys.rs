@@ -16,7 +16,8 @@ use super::exit::Usage;
 /// identity that does not exist yet, only the environment is used.
 pub(crate) fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
     let given = unattended_passphrase(data_dir)?;
-    let is_sealed = Identity::outside(data_dir.directory())?.is_some_and(|it| it.is_sealed);
+    let is_sealed =
+        Identity::outside(data_dir.directory())?.is_some_and(|identity| identity.is_sealed);
     if given.is_some() || !is_sealed || !io::stdin().is_terminal() {
         return Ok(given);
     }

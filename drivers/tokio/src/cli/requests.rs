@@ -18,8 +18,8 @@ pub(crate) async fn execute(
     match view.state {
         TransactionState::Final { table, .. } => Ok(table),
         TransactionState::Failed { reason } => {
-            let error = client.played(&view.id, false).await.ok().and_then(|it| it.error());
-            bail!(refusal(error.map_or(CauseCode::UNKNOWN.into(), |it| it.cause), reason))
+            let error = client.played(&view.id, false).await.ok().and_then(|played| played.error());
+            bail!(refusal(error.map_or(CauseCode::UNKNOWN.into(), |error| error.cause), reason))
         }
         TransactionState::Waiting { .. } | TransactionState::Unknown => {
             let message = "the node lost track of a transaction; run the command again";

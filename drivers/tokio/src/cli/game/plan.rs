@@ -14,7 +14,10 @@ pub(crate) const HOW_TO_START: &str = "When everybody is in, type: start";
 
 /// Returns the break or rest, if the table is paused for one.
 pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
-    game.plan.as_ref()?.hold.as_ref().filter(|_| game.paused)
+    if !game.paused {
+        return None;
+    }
+    game.plan.as_ref()?.hold.as_ref()
 }
 
 /// Whether a fair tournament rests for players who are offline. No guest can end that.
@@ -70,8 +73,11 @@ pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
         lines.extend(connection_news(&old, &new, now));
     }
     // A game that is full needs other advice than a new link.
-    let links = old.link.zip(new.link).filter(|_| !now.is_full);
-    lines.extend(links.and_then(|(old, new)| new.news(&old)));
+    if !now.is_full
+        && let (Some(old), Some(new)) = (old.link, new.link)
+    {
+        lines.extend(new.news(&old));
+    }
     match (hold(before), hold(now)) {
         (None, Some(hold)) => {
             lines.push(format!("{}; to play on, type: resume", describe_hold(now, hold)))
@@ -87,7 +93,7 @@ pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
 
 fn connection_news(before: &Condition, now: &Condition, game: &GameView) -> Vec<String> {
     let changed = now.players.iter().filter(|player| {
-        before.players.iter().any(|it| it.peer == player.peer && it.offline != player.offline)
+        before.players.iter().any(|old| old.peer == player.peer && old.offline != player.offline)
             && game.muted.iter().all(|muted| muted.peer != player.peer)
     });
     let state = |is_offline| if is_offline { "offline" } else { "back" };

@@ -38,8 +38,8 @@ pub(crate) fn game(
         line("buy-in", &quantity(game.buy_in, "chip")),
         line("escrow", &escrow.unwrap_or_default()),
         line("members", &list(game.overall.players.iter().map(|row| &row.player.called))),
-        line("removed", &list(game.removed.iter().map(|it| &it.called))),
-        line("muted", &list(game.muted.iter().map(|it| &it.called))),
+        line("removed", &list(game.removed.iter().map(|player| &player.called))),
+        line("muted", &list(game.muted.iter().map(|player| &player.called))),
         requests(game, is_host),
     ]
     .concat()
@@ -61,7 +61,7 @@ pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
         ("re-buys", &game.rebuys, "to approve one: bitcraps game rebuy PLAYER"),
     ];
     let lines = kinds.map(|(label, players, hint)| {
-        let names = list(players.iter().map(|it| &it.called));
+        let names = list(players.iter().map(|player| &player.called));
         let has_hint = is_host && !names.is_empty();
         line(label, &if has_hint { format!("{names}; {hint}") } else { names })
     });
@@ -79,7 +79,9 @@ pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<
         ];
         let new = kinds.into_iter().flat_map(|(players, known, wish)| {
             let known = known.map_or(&[][..], Vec::as_slice);
-            let new = players.iter().filter(move |it| known.iter().all(|old| old.peer != it.peer));
+            let new = players
+                .iter()
+                .filter(move |player| known.iter().all(|old| old.peer != player.peer));
             new.map(move |player| format!("Request from {} {wish}.", player.called))
         });
         let known = before.map_or(&[][..], |game| &game.tonight.players);
@@ -117,7 +119,7 @@ pub(crate) fn chips(game: &GameView, player: &str) -> Option<u64> {
 }
 
 pub(crate) fn wants_rebuy(game: &GameView, player: &str) -> bool {
-    game.rebuys.iter().any(|it| it.peer == player)
+    game.rebuys.iter().any(|rebuy| rebuy.peer == player)
 }
 
 pub(crate) fn local_time(unix_ms: u64) -> String {
@@ -146,7 +148,7 @@ pub(crate) fn status(game: &GameView, condition: &Condition, own: &str) -> Strin
     } else {
         let chips = chips(game, own).map(grouped);
         let score = game.tournament().and_then(|tournament| tournament.score(own));
-        let score = score.map(|it| tournament::score(it.score));
+        let score = score.map(|entry| tournament::score(entry.score));
         let rows = [("chips", chips), ("score", score)];
         rows.map(|(label, value)| line(label, &value.unwrap_or_default())).concat()
     };

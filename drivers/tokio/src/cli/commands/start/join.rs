@@ -67,7 +67,7 @@ pub(crate) async fn run(
     let on_start = |running: &Running| handle = Some(running.handle().clone());
     let served = serve(config.clone(), false, name.clone(), output, on_start).await;
     // Blocks from before its start have nothing of this player's, and their sender keeps them.
-    let is_unused = handle.is_some_and(|it| it.status().time.as_millis() < started_ms);
+    let is_unused = handle.is_some_and(|node| node.status().time.as_millis() < started_ms);
     if !(is_new && is_unused && old_branch::is_marked(data_dir.directory())) {
         return served;
     }

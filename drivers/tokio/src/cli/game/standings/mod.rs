@@ -142,7 +142,8 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
         };
         format!("{rank:>ranks$}  {name}{gap}  {numbers}  {notes}").trim_end().to_owned()
     };
-    let is_level = is_scored(view) || game.plan.as_ref().is_some_and(|it| it.equal_chips.is_some());
+    let is_level =
+        is_scored(view) || game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
     let note = (is_level && period == Period::Tonight).then(|| EQUAL_CHIPS.to_owned());
     rows.iter().map(line).chain(note).collect()
 }

@@ -28,7 +28,7 @@ pub(super) async fn key_copies(session: &Session, switch: Option<String>) -> any
         None => session.client.key_copies().await?,
     };
     session.output.answer(&copies, || {
-        let names: Vec<&str> = copies.players.iter().map(|it| it.called.as_str()).collect();
+        let names: Vec<&str> = copies.players.iter().map(|player| player.called.as_str()).collect();
         let names = if names.is_empty() { "nobody".into() } else { names.join(", ") };
         let state = if copies.enabled { "on" } else { "off" };
         let text = format!("new key copies are {state}; stored for: {names}\n{}", notices(&copies));
@@ -38,8 +38,9 @@ pub(super) async fn key_copies(session: &Session, switch: Option<String>) -> any
 
 pub(super) async fn host_link(session: &Session, new: bool, remote: bool) -> anyhow::Result<()> {
     let view = session.client.host_link(&HostLinkRequest { new_link: new, remote }).await?;
-    if let Some((page, secret)) =
-        view.link.split_once('#').filter(|_| remote && !session.output.json)
+    if remote
+        && !session.output.json
+        && let Some((page, secret)) = view.link.split_once('#')
     {
         Qr::of_ticket(Some(page), secret)?.show();
     }
