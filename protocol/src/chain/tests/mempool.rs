@@ -237,3 +237,20 @@ fn a_signature_is_not_verified_again_while_its_failed_check_is_held() {
     net.chain.release_check(&check);
     assert!(net.chain.verify_once(&signed).is_ok());
 }
+
+#[test]
+fn a_block_queues_no_signature_checks_beyond_the_limit() {
+    let mut net = TestChain::new(1, 2);
+    let body_with = |net: &TestChain, nonce| {
+        let signed = net.transfer(1, nonce, 0, 1).signed().clone();
+        Body { transactions: List::new(vec![signed]).unwrap(), ..empty_body() }.encode()
+    };
+    for nonce in 1..=4096 {
+        let signed = net.transfer(0, nonce, 1, 1).signed().clone();
+        net.chain.hold_check(&signed);
+    }
+    let (first, second) = (body_with(&net, 1), body_with(&net, 2));
+    assert_eq!(net.chain.check_signatures_of(&first).len(), 1);
+    assert_eq!(net.chain.check_signatures_of(&second), []);
+    assert_eq!(net.chain.unfinished_checks(), 4097);
+}

@@ -51,3 +51,16 @@ fn an_epoch_opens_only_on_the_last_block_that_its_end_names() {
     assert_eq!(net.chain.check(&misplaced, &body), Err(BlockError::BadEnd));
     assert_eq!(net.chain.check(&opening, &body), Ok(()));
 }
+
+#[test]
+fn an_end_must_carry_the_justification_that_its_header_names() {
+    let mut epochs = upgrading();
+    epochs.end_epoch();
+    let (last, mut end) = epochs.opened_by.unwrap();
+    let chain = &epochs.net.chain;
+    assert_eq!(chain.check_end(&last, &end), Ok(end.as_end().unwrap()));
+
+    // The certificates sign only the header, so they stay valid.
+    end.block.justification.parent = Some(end.notarization.clone());
+    assert_eq!(chain.check_end(&last, &end), Err(BlockError::BadEnd));
+}

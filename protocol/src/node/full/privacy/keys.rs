@@ -393,3 +393,60 @@ impl Privacy {
         Some(why.to_string())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+    use crate::identity::Context;
+    use crate::keyring::StoredKeys;
+    use crate::testing::keypair;
+
+    const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
+    const NOW: Time = Time::ZERO;
+
+    /// The keyring of `owner`, who takes `validator` for the only validator.
+    fn keyring(owner: usize, validator: usize) -> Keyring {
+        let keys = StoredKeys::of(NetworkKey::first(&mut Rng::new([9; 32])));
+        Keyring::new(keys, keypair(owner), CONTEXT, vec![keypair(validator).peer()], 0)
+    }
+
+    /// A member of validator 0's network, and the id of its first key.
+    fn member() -> (Privacy, KeyId) {
+        let rng = Rng::new([0; 32]);
+        let privacy = Privacy::new(keyring(1, 0), CONTEXT.network, rng, REMINDER_RATE, NOW);
+        let key = privacy.key_id().unwrap();
+        (privacy, key)
+    }
+
+    fn rotate(validator: &mut Keyring, seed: u8) -> Endorsed {
+        let members = (0..3).map(|index| keypair(index).peer()).collect();
+        validator.propose(NOW, &mut Rng::new([seed; 32]), &members, Height(0)).unwrap().0
+    }
+
+    #[test]
+    fn forged_rotations_use_up_the_budget_of_their_outdated_key() {
+        let (mut member, key) = member();
+        let (genuine, forged) = (rotate(&mut keyring(0, 0), 1), rotate(&mut keyring(2, 2), 2));
+        for _ in 0..4 {
+            assert_eq!(member.on_late_rotation(NOW, key, &forged), None);
+        }
+        assert_eq!(member.on_late_rotation(NOW, key, &genuine), None);
+
+        let later = NOW + Duration::from_secs(10);
+        assert_eq!(member.on_late_rotation(later, key, &genuine), Some(Heard::Changed));
+    }
+
+    #[test]
+    fn repeats_of_the_newest_rotation_leave_the_budget_to_the_next() {
+        let (mut member, key) = member();
+        let mut validator = keyring(0, 0);
+        let (first, second) = (rotate(&mut validator, 1), rotate(&mut validator, 2));
+        assert_eq!(member.on_late_rotation(NOW, key, &first), Some(Heard::Changed));
+        for _ in 0..4 {
+            assert_eq!(member.on_late_rotation(NOW, key, &first), None);
+        }
+        assert_eq!(member.on_late_rotation(NOW, key, &second), Some(Heard::Changed));
+    }
+}

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 
 use super::*;
 use crate::block::Header;
+use crate::craps::{Dice, Round};
 use crate::identity::ProofOfWork;
 use crate::light::{Reason, RejectReason, SubmitStatus};
 use crate::node::common::extension::DRY_RUNS;
@@ -199,4 +200,18 @@ fn table_of_an_unsettled_roll_is_queried_again_after_the_next_block() {
     assert_eq!(effects.on_table(TABLE, Height(5), net.ledger.state().table(TABLE)), []);
     let needs = [5, 6].map(|height| effects.needs(Height(height)).collect::<Vec<_>>());
     assert_eq!(needs, [Vec::new(), Vec::from([Query::Entry(StateKey::Table(TABLE))])]);
+}
+
+#[test]
+fn only_the_first_receipt_of_an_awaited_roll_is_reported() {
+    let (round, dice) = (Round(3), Dice::new(3, 4).unwrap());
+    let mut effects = Effects::default();
+    effects.on_rolled(TABLE, round);
+    // The table has closed, so only the receipt has the dice.
+    assert_eq!(effects.on_table(TABLE, Height(5), None), []);
+
+    assert_eq!(effects.on_receipt(TABLE, Round(2), Some(dice)), None);
+    let settled = Notice::Settled { table: TABLE, round, dice };
+    assert_eq!(effects.on_receipt(TABLE, round, Some(dice)), Some(settled));
+    assert_eq!(effects.on_receipt(TABLE, round, Some(dice)), None);
 }

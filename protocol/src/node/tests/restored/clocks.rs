@@ -37,8 +37,8 @@ fn a_former_validators_fast_clock_repeats_no_dice() {
     assert_eq!((warning.reason(), warning.is_fault()), ("views_ahead", true));
 }
 
-#[test]
-fn a_lost_epoch_with_higher_views_is_told_by_the_host() {
+/// Restores the host to the epoch before a jump to a fast clock, and lets it play on alone.
+fn lose_an_epoch_with_higher_views() -> Network {
     let mut net = game_with_light();
     grow(&mut net, 1);
     wait(&mut net);
@@ -50,8 +50,26 @@ fn a_lost_epoch_with_higher_views_is_told_by_the_host() {
     wait(&mut net);
     restore(&mut net, &backup);
     grow(&mut net, 30);
+    net
+}
+
+#[test]
+fn a_lost_epoch_with_higher_views_is_told_by_the_host() {
+    let mut net = lose_an_epoch_with_higher_views();
     reconnect(&mut net);
     assert_eq!(halts(&net), both_halted());
+}
+
+#[test]
+fn a_guest_cannot_halt_a_light_node_with_headers_that_may_be_replayed() {
+    let mut net = lose_an_epoch_with_higher_views();
+    net.start(NEWCOMER);
+    net.connect(NEWCOMER, HOST);
+    wait(&mut net);
+    assert_eq!(status(&net, NEWCOMER).epoch, status(&net, HOST).epoch);
+    net.connect(LIGHT, NEWCOMER);
+    wait(&mut net);
+    assert_eq!(status(&net, LIGHT).halted, None);
 }
 
 #[test]
