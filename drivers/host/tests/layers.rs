@@ -125,10 +125,7 @@ fn node_has_few_fields_and_its_components_hide_theirs() {
     let structs = tree.structs.iter().filter(|it| below(&it.module, &["node", "full"]).is_some());
     let node = structs.clone().find(|it| it.name == "Node").unwrap();
     assert!(node.fields <= MAX_NODE_FIELDS, "`Node` has {} fields", node.fields);
-    // These are results of a method, and hold none of the node's state.
-    let results = ["PartLookup"];
-    let components = structs.filter(|item| !results.contains(&&*item.name));
-    let exposed = components.filter(|item| item.is_internal && item.exposes_fields);
+    let exposed = structs.filter(|item| item.is_internal && item.exposes_fields);
     assert_eq!(exposed.map(|it| &*it.name).collect::<Vec<_>>(), [""; 0], "use methods instead");
 }
 

@@ -23,7 +23,8 @@ use core::cmp::Ordering;
 use super::Node;
 use crate::block::{BlockHash, Header, Height};
 use crate::chain::{
-    Chain, Offer, PartAnswer, PartId, Slot, State, TableId, Transaction, TransactionId, download,
+    Chain, Offer, Part, PartAnswer, PartId, Slot, State, TableId, Transaction, TransactionId,
+    download,
 };
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::diagnostic::{CatchUpStep, Diagnostic};
@@ -41,9 +42,18 @@ use directory::Directory;
 use fetcher::Fetcher;
 use proofs::ProofCache;
 pub use snapshots::SnapshotConfig;
-use snapshots::{PartLookup, Snapshots, records};
+use snapshots::{Snapshots, records};
 use subscribers::Subscribers;
 use writer::{Slice, SnapshotWriter};
+
+/// The result of looking up a snapshot's part for a peer.
+struct PartLookup {
+    part: Option<Part>,
+    /// The response if the part is missing or too large.
+    refusal: PartAnswer,
+    /// The number of bytes to charge for the search in that case.
+    searched_bytes: usize,
+}
 
 /// The synchronisation components, as the rest of the node sees them.
 #[derive(Debug)]

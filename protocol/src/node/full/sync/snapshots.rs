@@ -11,8 +11,9 @@ use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::PartLookup;
 use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Part, PartAnswer, PartId, State};
+use crate::chain::{PartAnswer, PartId, State};
 use crate::consensus::{self, Certified, Decided, Notarization};
 use crate::event::{LinkId, Record};
 use crate::journal::Entry;
@@ -84,15 +85,6 @@ struct Served {
     state: State,
     /// When a peer last requested a part, unless that download has timed out.
     read_at: Option<Time>,
-}
-
-/// The result of looking up a part for a peer.
-pub(super) struct PartLookup {
-    pub(super) part: Option<Part>,
-    /// The response if the part is missing or too large.
-    pub(super) refusal: PartAnswer,
-    /// The number of bytes to charge for the search in that case.
-    pub(super) searched_bytes: usize,
 }
 
 /// A snapshot whose block is not proved final yet.
