@@ -1,8 +1,8 @@
 FROM gcr.io/oss-fuzz-base/base-builder-rust
 
-# The image's own nightly may be older than our minimum Rust version. fuzz/environment reads NIGHTLY.
+# The image's own nightly may be older than our minimum Rust version. NIGHTLY tells fuzz/environment to use ours.
 # RUSTUP_TOOLCHAIN stays as it is, for the image's scripts.
-ENV NIGHTLY=nightly-2026-05-20
+ENV NIGHTLY=1.100.1
 RUN rustup toolchain install "$NIGHTLY" --profile minimal --no-self-update \
     && cargo "+$NIGHTLY" install --locked --force --version 0.13.2 cargo-fuzz
 # Every build starts without a cache.

@@ -46,9 +46,9 @@ jobs:
             ~/.cache/bitcraps/target/checks
             ~/.cache/bitcraps/target/tools/bin
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml', '.ci/run') }}
-      - if: runner.os == 'Linux'
-        name: Install a nightly compiler for fuzzing
-        run: rustup toolchain install nightly --profile minimal
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - if: runner.os == 'Linux'
         name: Allow user namespaces, which Ubuntu denies to ordinary users
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -93,7 +93,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install
-      - run: cargo install --locked --debug --version 0.20.2 cargo-deny
+      - run: cargo install --locked --debug --version 0.22.3 cargo-deny
       - run: cargo deny check advisories
 
   packages:

@@ -20,11 +20,11 @@ where
     T: Serialize + DeserializeOwned + PartialEq + Debug,
 {
     let bytes = encode(value);
-    assert_eq!(postcard::to_allocvec(value).as_ref(), Ok(&bytes), "they write the same");
+    assert_eq!(postcard::to_vec(value).as_ref(), Ok(&bytes), "they write the same");
     let mut group = criterion.benchmark_group(name);
     group.throughput(Throughput::Bytes(bytes.len() as u64));
     group.bench_function("encode", |it| it.iter(|| encode(value)));
-    group.bench_function("encode, postcard", |it| it.iter(|| postcard::to_allocvec(value)));
+    group.bench_function("encode, postcard", |it| it.iter(|| postcard::to_vec(value)));
     group.bench_function("decode", |it| it.iter(|| decode::<T>(&bytes, 1 << 20)));
     group.bench_function("decode, postcard", |it| it.iter(|| postcard::from_bytes::<T>(&bytes)));
     group.finish();

@@ -124,7 +124,7 @@ impl<P: Point, const WIDTH: usize> Table<P, WIDTH> {
 
     /// Adds the entries for every `stride`th of the `digits` to `sum`.
     fn add_entries(&self, digits: &[i16], sum: &mut P) {
-        let rows = self.multiples.chunks_exact(Self::COLUMNS);
+        let rows = self.multiples.chunks(Self::COLUMNS);
         let entries = rows.zip(digits.iter().step_by(self.stride)).filter_map(|(row, digit)| {
             Some((&row[usize::from(digit.unsigned_abs()).checked_sub(1)?], *digit > 0))
         });

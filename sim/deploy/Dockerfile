@@ -1,8 +1,8 @@
 # The simulator alone, for a non-root user on a read-only root. Build it from the project's root:
 #   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
-FROM rust:1.95.0-slim-trixie AS build
+FROM rust:1.100.1-slim-trixie AS build
 # The image's own toolchain, without the components that rust-toolchain.toml asks for.
-ENV RUSTUP_TOOLCHAIN=1.95.0
+ENV RUSTUP_TOOLCHAIN=1.100.1
 # Recorded in saved runs: --build-arg BITCRAPS_COMMIT=$(git rev-parse HEAD)
 ARG BITCRAPS_COMMIT=unknown
 WORKDIR /source

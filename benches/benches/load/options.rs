@@ -146,8 +146,8 @@ impl Options {
         let ancestor = |levels| benchmark.ancestors().nth(levels).unwrap_or(&benchmark);
         let mut options = Self {
             parts: BTreeSet::new(),
-            // Cargo builds benchmarks in `release/deps`, and programs in `release`.
-            program: ancestor(2).join("bitcraps"),
+            // Cargo builds benchmarks in `release/build/PACKAGE/HASH/out`, and programs in `release`.
+            program: ancestor(5).join("bitcraps"),
             baseline: None,
             compare: false,
             etcd: find_in_path("etcd"),

@@ -16,7 +16,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use iroh_relay::http::{RELAY_PATH, RELAY_PROBE_PATH};
+use iroh_relay::http::{RELAY_PROBE_RELATIVE_PATH, RELAY_RELATIVE_PATH};
 use iroh_relay::server::RelayService;
 use iroh_relay::server::http_server::{BytesBody, RelayServiceWithNotify};
 use iroh_relay::server::streams::MaybeTlsStream;
@@ -137,15 +137,15 @@ impl Site {
         mut request: Request<Incoming>,
         applicant: &Applicant,
     ) -> Result<Response<BytesBody>, Failure> {
-        let mut response = match (request.uri().path(), self.page) {
-            (RELAY_PATH, _) => {
+        let mut response = match (request.uri().path().strip_prefix('/'), self.page) {
+            (Some(RELAY_RELATIVE_PATH), _) => {
                 let client = self.client(request.headers(), applicant.peer);
                 applicant.mark(request.headers_mut(), client);
                 let relay = RelayServiceWithNotify::new(self.relay.clone(), Arc::default());
                 return relay.call(request).into_inner();
             }
             // Nodes without UDP measure their latency to the relay here.
-            (RELAY_PROBE_PATH, _) => {
+            (Some(RELAY_PROBE_RELATIVE_PATH), _) => {
                 Response::builder().header(ACCESS_CONTROL_ALLOW_ORIGIN, "*").body(Full::default())?
             }
             (_, Some(page)) => page(&request.into_parts().0),

@@ -307,11 +307,10 @@ impl Hooks {
     /// Whether signatures are verified as outside a simulation, so that cached keys apply.
     #[cfg_attr(not(feature = "simulation"), allow(clippy::unused_self, reason = "see above"))]
     pub(crate) const fn is_strict(&self) -> bool {
-        #[cfg(feature = "simulation")]
-        if !matches!(self.signatures, Signatures::Strict) {
-            return false;
+        cfg_select! {
+            feature = "simulation" => matches!(self.signatures, Signatures::Strict),
+            _ => true,
         }
-        true
     }
 
     /// Whether votes and transactions carry keyed hashes instead of signatures.

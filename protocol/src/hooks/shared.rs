@@ -140,8 +140,8 @@ impl Shared {
         let entry = slot.each_ref().map(|word| word.load(Ordering::Relaxed));
         let mut coin = [0; 32];
         if entry[0] == tag && entry[5] == checksum(&entry) {
-            for (bytes, word) in coin.chunks_exact_mut(8).zip(&entry[1..5]) {
-                bytes.copy_from_slice(&word.to_le_bytes());
+            for (bytes, word) in coin.as_chunks_mut().0.iter_mut().zip(&entry[1..5]) {
+                *bytes = word.to_le_bytes();
             }
             return coin;
         }

@@ -110,7 +110,7 @@ pub fn is_cut_short<T: DeserializeOwned>(bytes: &[u8]) -> bool {
 fn trailing_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
     match postcard::take_from_bytes::<T>(bytes) {
         Ok((_, rest)) => Some(rest.len()),
-        Err(postcard::Error::DeserializeUnexpectedEnd) => None,
+        Err(postcard::DeserializerError::Decode(postcard::DecodeError::Pop(_))) => None,
         Err(_) => Some(usize::MAX),
     }
 }

@@ -14,9 +14,10 @@ pub(crate) mod signal;
 mod tags;
 
 use alloc::vec::Vec;
+use core::convert::Infallible;
 
 use bytes::Bytes;
-use postcard::ser_flavors::Flavor;
+use postcard::ser_flavors::{BufferFull, Flavor};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -52,37 +53,13 @@ const TYPICAL_BYTES: usize = 256;
 
 /// Encodes `value` canonically.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    postcard::serialize_with_flavor(value, Written(Vec::with_capacity(TYPICAL_BYTES)))
+    postcard::serialize_with_flavor(value, Vec::with_capacity(TYPICAL_BYTES))
         .expect("serialising our own plain data types into memory cannot fail")
 }
 
 /// Encodes a value that will be stored or sent into a buffer with no spare capacity.
 pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Bytes {
     encode(value).into_boxed_slice().into()
-}
-
-/// Collects the bytes while a value is encoded. `postcard::to_extend` takes three times as long
-/// (`benches/benches/wire.rs`).
-struct Written(Vec<u8>);
-
-impl Flavor for Written {
-    type Output = Vec<u8>;
-
-    #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<Vec<u8>> {
-        Ok(self.0)
-    }
 }
 
 /// Decodes a value from its canonical encoding of at most `limit` bytes.
@@ -119,30 +96,32 @@ fn is_encoding<T: Serialize>(bytes: &[u8], value: &T) -> bool {
     postcard::serialize_with_flavor(value, Expected(bytes)) == Ok(true)
 }
 
-/// The remaining expected bytes while a value is encoded.
+/// The remaining expected bytes while a value is encoded. Any other byte counts as [`BufferFull`].
 struct Expected<'a>(&'a [u8]);
 
 impl Flavor for Expected<'_> {
     type Output = bool;
+    type PushError = BufferFull;
+    type FinalizeError = Infallible;
 
     #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), BufferFull> {
         // Keys and signatures are serialized byte by byte, so this must be inlined.
-        let (next, rest) = self.0.split_first().ok_or(postcard::Error::SerializeBufferFull)?;
+        let (next, rest) = self.0.split_first().ok_or(BufferFull)?;
         if *next != byte {
-            return Err(postcard::Error::SerializeBufferFull);
+            return Err(BufferFull);
         }
         self.0 = rest;
         Ok(())
     }
 
     #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0 = self.0.strip_prefix(bytes).ok_or(postcard::Error::SerializeBufferFull)?;
+    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), BufferFull> {
+        self.0 = self.0.strip_prefix(bytes).ok_or(BufferFull)?;
         Ok(())
     }
 
-    fn finalize(self) -> postcard::Result<bool> {
+    fn finalize(self) -> Result<bool, Infallible> {
         Ok(self.0.is_empty())
     }
 }

@@ -25,7 +25,7 @@ pub(crate) enum Value {
 impl Value {
     pub(crate) fn bytes(&self) -> Vec<u8> {
         match self {
-            Self::Number(number) => postcard::to_allocvec(number).unwrap(),
+            Self::Number(number) => postcard::to_vec(number).unwrap(),
             Self::Bytes(bytes) => bytes.clone(),
             Self::Scalar(scalar) => scalar.to_bytes().into(),
             Self::Point(point) => point.compress().0.into(),

@@ -43,7 +43,7 @@ fn a_configuration_survives_the_round_trip() {
             let read: Config = serde_json::from_value(json.clone()).unwrap();
             assert_eq!(serde_json::to_value(read).unwrap(), old_json);
         }
-        let bytes = postcard::to_allocvec(&old).unwrap();
+        let bytes = postcard::to_vec(&old).unwrap();
         assert_eq!(postcard::from_bytes::<Config>(&bytes).unwrap(), old);
     }
 }

@@ -9,10 +9,10 @@ use std::{fs, io};
 
 use bitcraps_host::files;
 use data_encoding::BASE64URL_NOPAD;
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use rustls::crypto::ring::sign::any_ecdsa_type;
 use rustls::pki_types::PrivateKeyDer;
 use sha2::{Digest as _, Sha256};
-use tokio_rustls_acme::acme::Account;
 
 use super::certificate::Certificate;
 use crate::{Acme, StartError};
@@ -45,7 +45,8 @@ impl Cache {
             Ok(key.to_vec())
         });
         stored.unwrap_or_else(|| {
-            let key = Account::generate_key_pair();
+            let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256);
+            let key = key.expect("the system has a source of randomness").serialize_der();
             store(&self.account, &key);
             key
         })

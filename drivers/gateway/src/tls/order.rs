@@ -12,7 +12,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_rustls_acme::acme::AcmeError;
+use tokio_rustls_acme::acme::{AcmeError, HttpsRequestError};
 use tokio_rustls_acme::{
     AccountCache, AcmeAcceptor, AcmeConfig, AcmeState, CertCache, EventError, OrderError,
 };
@@ -58,8 +58,6 @@ pub(super) enum Failure {
 
 impl Authority {
     pub(super) fn new(acme: &Acme, account_key: Vec<u8>) -> Result<Self, StartError> {
-        // The ACME library uses the process's default provider. This fails if one is set already.
-        let _ = Arc::unwrap_or_clone(default_provider()).install_default();
         let roots = acme.roots.as_deref().map(parse_roots).transpose()?.unwrap_or_default();
         let client = CaTlsConfig::embedded().with_extra_roots(roots);
         let client = client.client_config(default_provider());
@@ -131,7 +129,7 @@ impl Failure {
             Self::Unusable(_) => return FAULTY,
             Self::Order(error) => &**error,
         };
-        // The library does not export the type of its HTTP errors, which hold the response.
+        // The authority names the type in a response's body or in a challenge, and the text has both.
         let text = error.to_string();
         let named = ADVICE.iter().find(|(kind, _)| text.contains(&format!(":acme:error:{kind}")));
         match (named, error) {
@@ -140,7 +138,7 @@ impl Failure {
                 "check that the name resolves to this machine, and that TCP port 443 is reachable \
                  from the internet"
             }
-            (None, OrderError::Acme(AcmeError::HttpRequest(_))) if !text.contains("non 2xx") => {
+            (None, OrderError::Acme(AcmeError::HttpRequest(HttpsRequestError::Http(_)))) => {
                 UNREACHABLE
             }
             (None, _) => FAULTY,

@@ -19,7 +19,7 @@ struct Permit;
 impl Permit {
     fn take() -> Option<Self> {
         let one_more = |working| (working < MAX_THREADS).then_some(working + 1);
-        let taken = ACTIVE_THREADS.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more);
+        let taken = ACTIVE_THREADS.try_update(Ordering::Relaxed, Ordering::Relaxed, one_more);
         taken.ok().map(|_| Self)
     }
 }

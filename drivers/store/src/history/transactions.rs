@@ -39,7 +39,7 @@ impl History {
             };
             for row in rows.iter()?.rev() {
                 let (height, items) = row?;
-                let mut items = items.value().chunks_exact(ITEM_BYTES);
+                let mut items = items.value().as_chunks::<ITEM_BYTES>().0.iter();
                 if let Some(item) = items.find(|item| item.starts_with(&id.0[..PREFIX_BYTES])) {
                     let table = item.last_chunk().copied().map_or(0, u32::from_be_bytes);
                     return Ok(Some((

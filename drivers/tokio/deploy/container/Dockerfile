@@ -1,8 +1,8 @@
 # The node, run as an unprivileged user on a read-only file system. Build from the repository root:
 #   docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
-FROM rust:1.95.0-slim-trixie AS build
+FROM rust:1.100.1-slim-trixie AS build
 # Use the image's toolchain, so that rustup does not fetch the components in rust-toolchain.toml.
-ENV RUSTUP_TOOLCHAIN=1.95.0
+ENV RUSTUP_TOOLCHAIN=1.100.1
 WORKDIR /source
 COPY . .
 RUN cargo build --profile dist --locked --package bitcraps-tokio --features s3,internet \

@@ -60,6 +60,11 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     ExitCode::from(code)
 }
 
+/// Prints an error after which the command goes on.
+pub(crate) fn print_error(error: &anyhow::Error, output: Output) {
+    let _ = report(error, output);
+}
+
 /// Exits with the parser's help or error. With `--json`, an error is also printed as an object.
 pub(crate) fn with_usage(error: &clap::Error) -> ! {
     // The parser may have stopped before that flag.

@@ -202,8 +202,8 @@ fn gossip_crosses_a_healed_partition() {
     let is_left = |node: usize| node.is_multiple_of(2);
     bar.crowd.cut(|one, other| is_left(one) != is_left(other));
     let near = bar.near.clone();
-    for node in 0..nodes() {
-        bar.near[node].retain(|other| is_left(*other) == is_left(node));
+    for (node, neighbours) in bar.near.iter_mut().enumerate() {
+        neighbours.retain(|other| is_left(*other) == is_left(node));
     }
     bar.link_up();
     let said = bar.talk(50, |_| {});

@@ -164,7 +164,7 @@ impl Test {
             let epoch = Epoch(u64::from(height >= boundary));
             let header = Header { epoch, ..child(&headers[headers.len() - 1]) };
             let is_signed = rng.below(4) > 0;
-            recent.note(&header, Some(&proof).filter(|_| is_signed));
+            recent.note(&header, is_signed.then_some(&proof));
             headers.push(header);
             let above = 1 + rng.below(height);
             let wanted = &headers[above as usize..];

@@ -365,8 +365,6 @@ impl Probe {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
-
     use bitcraps_tokio::config::{RawSettings, Settings};
 
     use super::*;

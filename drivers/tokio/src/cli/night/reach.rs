@@ -142,7 +142,7 @@ pub(crate) async fn watch(
     print_invitation: impl AsyncFn() -> anyhow::Result<()>,
 ) -> Infallible {
     let mut changes = running.address_changes();
-    let Some(address) = LinkAddress::of(running) else { return std::future::pending().await };
+    let Some(address) = LinkAddress::of(running) else { std::future::pending().await };
     let mut watcher = Watcher::new(&address);
     let mut polls_without_ipv6 = if address.lacks_ipv6() { IPV6_POLLS } else { 0 };
     loop {
@@ -164,7 +164,7 @@ pub(crate) async fn watch(
             result = print_invitation().await;
         }
         if let Err(error) = result {
-            exit::report(&error, output);
+            exit::print_error(&error, output);
         }
     }
 }

@@ -52,7 +52,7 @@ pub(crate) async fn report(running: &Running, output: Output) -> Infallible {
         };
         reported = problem;
         if let Err(error) = output.answer(&json!({ "news": [&line] }), || line.clone()) {
-            exit::report(&error, output);
+            exit::print_error(&error, output);
         }
     }
     std::future::pending().await

@@ -135,13 +135,13 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
             }
             if pending.len() >= MAX_PENDING && !command.is_local() {
                 let text = "too many commands are waiting for the network; type status to see why";
-                exit::report(&anyhow!(text), output);
+                exit::print_error(&anyhow!(text), output);
                 continue;
             }
             let mut limit = pin!(self.wait_limit(command.is_local()));
             pending.push(async move {
                 if let Err(error) = self.execute(command, output).await {
-                    exit::report(&error, output);
+                    exit::print_error(&error, output);
                 }
                 number
             });
@@ -182,7 +182,7 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
                 return Some((command, Output { json: json || output.json, ..output }));
             }
             Err(error) if error.use_stderr() => {
-                exit::report(&Usage(explain(&error)).into(), output);
+                exit::print_error(&Usage(explain(&error)).into(), output);
             }
             Err(help) => aside(help.to_string().trim_end()),
         }
