@@ -175,7 +175,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
         if is_conditional(&arm.attrs) {
             return;
         }
-        if let Some((_, condition)) = &arm.guard {
+        if let syn::Pat::Guard(syn::PatGuard { guard: condition, .. }) = &arm.pat {
             let shape = if self.refuses(&arm.body) { Shape::Refuses } else { Shape::Permits };
             self.add_condition(condition, shape);
         }
