@@ -197,8 +197,9 @@ async fn a_renewal_that_hangs_is_retried_while_the_old_certificate_is_served() {
     let (_hanging, _) = timeout(TIMEOUT, orders.accept()).await.unwrap().unwrap();
     machine.assert_serves(&mut gateway, &old).await;
 
-    skip(Duration::from_secs(300)).await;
-    machine.logs("did not finish").await;
+    // The ACME library's limit for one request.
+    skip(Duration::from_secs(30)).await;
+    machine.logs("is not reachable").await;
     machine.assert_serves(&mut gateway, &old).await;
     skip(Duration::from_secs(10)).await;
     let is_renewed = async || {
