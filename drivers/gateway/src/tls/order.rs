@@ -129,7 +129,7 @@ impl Failure {
             Self::Unusable(_) => return FAULTY,
             Self::Order(error) => &**error,
         };
-        // The authority names the type in a response's body or in a challenge, and the text has both.
+        // The error type is in a response body or a challenge; the error's text includes either.
         let text = error.to_string();
         let named = ADVICE.iter().find(|(kind, _)| text.contains(&format!(":acme:error:{kind}")));
         match (named, error) {

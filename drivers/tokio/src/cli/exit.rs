@@ -60,7 +60,7 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     ExitCode::from(code)
 }
 
-/// Prints an error after which the command goes on.
+/// Prints an error after which the command continues.
 pub(crate) fn print_error(error: &anyhow::Error, output: Output) {
     let _ = report(error, output);
 }

@@ -21,9 +21,9 @@ use crate::sys::output;
 use lines::{Lines, SanitizedFields};
 use repeats::{RateLimit, Repeats};
 
-/// Libraries that warn about routine events, such as a router that blocks UDP. A filter enables
-/// them by naming them.
-const QUIET: &str = "iroh=off,noq=off,netwatch=off,n0_dns_resolver=off";
+/// Libraries that warn about routine events, such as a router that blocks UDP, or that announce a
+/// retry which the gateway does in its own way. A filter enables them by naming them.
+const QUIET: &str = "iroh=off,noq=off,netwatch=off,n0_dns_resolver=off,tokio_rustls_acme=off";
 
 /// Installs the global logger. `default` replaces the filter if `config` does not set one.
 ///
