@@ -127,7 +127,7 @@ pub(crate) async fn open_link(link: &str) -> anyhow::Result<()> {
 }
 
 /// Keeps a child from receiving the console's Ctrl-C.
-pub(crate) fn run_in_background(command: &mut tokio::process::Command) {
+pub(crate) fn run_in_background(command: &mut Command) {
     const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
     command.creation_flags(CREATE_NEW_PROCESS_GROUP);
 }
