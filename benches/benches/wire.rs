@@ -23,10 +23,12 @@ where
     assert_eq!(postcard::to_vec(value).as_ref(), Ok(&bytes), "they write the same");
     let mut group = criterion.benchmark_group(name);
     group.throughput(Throughput::Bytes(bytes.len() as u64));
-    group.bench_function("encode", |it| it.iter(|| encode(value)));
-    group.bench_function("encode, postcard", |it| it.iter(|| postcard::to_vec(value)));
-    group.bench_function("decode", |it| it.iter(|| decode::<T>(&bytes, 1 << 20)));
-    group.bench_function("decode, postcard", |it| it.iter(|| postcard::from_bytes::<T>(&bytes)));
+    group.bench_function("encode", |bencher| bencher.iter(|| encode(value)));
+    group.bench_function("encode, postcard", |bencher| bencher.iter(|| postcard::to_vec(value)));
+    group.bench_function("decode", |bencher| bencher.iter(|| decode::<T>(&bytes, 1 << 20)));
+    group.bench_function("decode, postcard", |bencher| {
+        bencher.iter(|| postcard::from_bytes::<T>(&bytes))
+    });
     group.finish();
 }
 
