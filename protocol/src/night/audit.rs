@@ -116,7 +116,8 @@ impl Audit {
             self.rolls.split_off(&first);
             self.has_refetched = false;
         }
-        // This node may have left the undone rolls only after the last attempt.
+        // The final record decides the verdict, so it earns one more refetch: at the last one, this
+        // node may still have had the chain from before a restore.
         self.has_refetched &= before.is_final() || !now.is_final();
         self.dossier = dossier.clone();
         self.has_all_rolls = false;
@@ -229,7 +230,8 @@ impl Audit {
                     }
                     // Until then, the host may correct it, and a restore may have undone it.
                     let is_settled = roll < record.next_roll && self.has_same_rolls();
-                    // A restore that the witness has missed may have undone its bet.
+                    // A restore that the witness has missed may have undone its bet, but cannot
+                    // have added one. The first restart is the tournament's own start.
                     let mut restarts = record.restarts.iter().skip(1);
                     let may_be_undone = line == 0 && restarts.any(|restart| restart.roll <= roll);
                     if is_settled && !may_be_undone {
@@ -260,6 +262,7 @@ impl Audit {
         if self.lacks_signed_roll && self.comparison == Comparison::Pending {
             claims.extend(self.own.next_roll.map(|roll| Claim::MissingRolls { roll }));
         }
+        // A receipt proves the end of a last hand, so that early end is not just the host's word.
         let has_closed = self.rolls.values().any(|roll| roll.ends_last_hand);
         if record.is_final() && !shown.is_over() && !has_closed {
             claims.push(Claim::EarlyEnd { played: shown.played });
@@ -354,6 +357,7 @@ fn before_first_roll(dossier: &Dossier) -> Tournament {
     let later = record.rulings.iter().filter(|ruling| ruling.roll >= first.next_roll);
     let rulings = Vec::from_iter(settled.chain(later).copied());
     let mut tournament = Tournament::on(first.terms).with_rulings(&rulings);
+    // Bans may change until a record is final, so the later ones hold.
     tournament.banned = record.before_first_roll().banned;
     tournament
 }

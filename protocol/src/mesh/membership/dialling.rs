@@ -44,7 +44,8 @@ impl Membership {
         let linked = self.neighbours.values().filter(|neighbour| !neighbour.is_stalled);
         let validators =
             linked.filter(|neighbour| self.absentees.is_validator(neighbour.peer)).count();
-        // Other nodes would add nothing for a light node, and their refusals are not trusted.
+        // A light node needs other guests only while all its validators may be faulty. Otherwise
+        // they add nothing, and their refusal of a transaction would need a confirmation.
         let needs_guests = !self.is_client || validators <= self.absentees.faults();
         let is_needed = |entry: &Entry| {
             let is_validator = |peer| self.absentees.is_validator(peer);
@@ -61,6 +62,7 @@ impl Membership {
             })
             .filter_map(|(endpoint, entry, from)| {
                 let busy = peers + dials;
+                // A guest without a validator returns to one, even if it has enough other peers.
                 let is_preferred = (busy < self.most_sought()
                     && self.book.is_lost_validator(endpoint, entry))
                     || self.prefers(now, entry, busy, kept)?;
