@@ -85,12 +85,13 @@ fn driver_modules_use_only_lower_layers() {
 
 #[test]
 fn cli_modules_use_only_lower_layers() {
-    assert_eq!(PROGRAM.cycles(&["cli"]), [""; 0], "in a cycle");
     assert_eq!(PROGRAM.violations(&["cli"], CLI), [""; 0]);
     assert_eq!(PROGRAM.violations(&["cli", "commands"], COMMANDS), [""; 0]);
-    for group in COMMANDS.split_whitespace() {
-        assert_eq!(PROGRAM.cycles(&["cli", "commands", group]), [""; 0], "in a cycle in {group}");
-    }
+}
+
+#[test]
+fn cli_has_no_cycle_at_any_depth() {
+    assert_eq!(PROGRAM.nested_cycles(&["cli"]), [""; 0], "these modules are in a cycle");
 }
 
 #[test]
@@ -178,6 +179,16 @@ fn cycles_and_table_errors_are_reported() {
         "stray is in the table 0 times",
     ];
     assert_eq!(tree.violations(&[], "gone high high\n left right\n low"), expected);
+}
+
+#[test]
+fn cycles_are_found_at_any_depth() {
+    let sources = [
+        ("lib.rs", "mod cli { mod a; mod b { use super::a; } }"),
+        ("cli/a.rs", "mod deep { mod x { use super::y::Y; } mod y { use super::x::X; } }"),
+    ];
+    let tree = Tree::of_driver(write(&sources).path(), "it");
+    assert_eq!(tree.nested_cycles(&["cli"]), ["cli::a::deep::x", "cli::a::deep::y"]);
 }
 
 #[test]
@@ -355,6 +366,17 @@ impl Tree {
             }
         }
         children.into_iter().filter(|&child| reaches.contains(&(child, child))).collect()
+    }
+
+    /// Lists the modules at any depth below `root` that use themselves through their siblings.
+    fn nested_cycles(&self, root: &[&str]) -> Vec<String> {
+        let mut found = Vec::new();
+        for parent in self.modules.iter().filter(|module| below(module, root).is_some()) {
+            let parent: Vec<&str> = parent.iter().map(String::as_str).collect();
+            let children = self.cycles(&parent).into_iter();
+            found.extend(children.map(|child| format!("{}::{child}", parent.join("::"))));
+        }
+        found
     }
 
     /// Lists the modules outside `module` that use it, or anything in it.

@@ -22,9 +22,8 @@ use tokio::time::{sleep, timeout};
 
 use super::cluster::Cluster;
 use super::faults::{Injector, describe, random_delay};
-use super::play::{
-    Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
-};
+use super::play::{Agreement, conserves, converge, open_table};
+use super::timeouts::{CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT};
 use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
 use crate::cli::bot::Bot;

@@ -21,7 +21,7 @@ use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
-use super::clients::initial_chips;
+use super::funds::initial_chips;
 use super::members::{Launch, Member};
 use crate::cli::args::{Dev, Fault};
 use crate::cli::environment::{entropy, now};

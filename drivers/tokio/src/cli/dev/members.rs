@@ -14,7 +14,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
-use super::play::POLL_INTERVAL;
+use super::timeouts::POLL_INTERVAL;
 use crate::cli::exit::Stopped;
 use crate::cli::node::stop_wait::SUPERVISOR_TIMEOUT;
 use crate::cli::sys;

@@ -5,12 +5,14 @@ mod chaos;
 mod clients;
 mod cluster;
 mod faults;
+mod funds;
 mod members;
 mod play;
 mod power;
 mod proxy;
 mod report;
 mod screen;
+mod timeouts;
 mod verdict;
 mod volume;
 

@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use super::cluster::Cluster;
 use super::report::{Figures, Report};
 use super::screen::Screen;
+use super::timeouts::{CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
 use crate::cli::bot::humans::{Humans, Wait};
@@ -33,7 +34,7 @@ use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::measure::{Shared, binary_bytes, is_debug_build};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
-use crate::cli::output::{Output, aside, grouped, words};
+use crate::cli::output::{Output, aside, grouped, names, words};
 use crate::cli::shell::start;
 use crate::cli::sys::resident_bytes;
 
@@ -45,14 +46,8 @@ const PLAY_CHIPS: u64 = 1_000;
 const BETTING_TIME: Duration = Duration::from_secs(20);
 /// The interval for checking whether somebody has joined with the link.
 const JOIN_INTERVAL: Duration = Duration::from_millis(250);
-/// The time without progress after which the run fails.
-pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The interval between progress messages during dice key generation.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-/// The timeout for the nodes to become idle and agree at the end.
-pub(super) const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The interval for polling nodes.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The number of finalized views whose timestamps are stored; the lowest is evicted first.
 const MAX_VIEWS: usize = 64;
 /// The number of retries for a receipt that is not available yet.
@@ -541,7 +536,7 @@ impl Agreement {
         match blocks.by_height.get(&height) {
             Some((_, first)) if *first == hash => blocks.compared += 1,
             Some((other, first)) => {
-                let (hash, first) = (words::short(&hash), words::short(first));
+                let (hash, first) = (names::short(&hash), names::short(first));
                 let difference =
                     format!("at height {height} {name} has {hash}, {other} has {first}");
                 // Only the first difference is reported.

@@ -5,7 +5,8 @@ use serde::Serialize;
 use super::volume::BytesPerBlock;
 use crate::cli::measure::{Figure, is_debug_build};
 use crate::cli::output::grouped;
-use crate::cli::output::words::{INSECURE, short};
+use crate::cli::output::names::short;
+use crate::cli::output::words::INSECURE;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Report {

@@ -12,7 +12,7 @@ use super::plan::{TOURNAMENT_REST, hold, is_tournament_resting};
 use super::{honours, scores, tournament};
 use crate::cli::output::grouped;
 use crate::cli::output::hosting::LOBBY;
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 
 /// The condition of a night, which is also the key `night` of `status --json`.
 #[derive(Debug, Serialize)]

@@ -10,8 +10,8 @@ use tokio::time::timeout;
 
 use super::condition::Condition;
 use crate::cli::exit::{Usage, refusal};
+use crate::cli::output::names::short;
 use crate::cli::output::plain;
-use crate::cli::output::words::short;
 
 /// The maximum number of hosts that an error lists.
 const LISTED_HOSTS: usize = 5;

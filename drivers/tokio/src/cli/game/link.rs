@@ -5,8 +5,8 @@ use std::fmt;
 use bitcraps_host::api::GameInvitationView;
 use serde::Serialize;
 
-use super::text::local_time;
 use crate::cli::output::quantity;
+use crate::cli::output::words::local_time;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Link {

@@ -9,6 +9,7 @@ mod link;
 pub(crate) mod operation;
 pub(crate) mod page;
 pub(crate) mod plan;
+pub(crate) mod progress;
 pub(crate) mod room;
 pub(crate) mod scores;
 pub(crate) mod standings;

@@ -4,7 +4,7 @@
 use bitcraps_host::api::GameView;
 use bitcraps_host::api::night::Check;
 
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 
 const PLACE: &str = "on this computer";
 const UNRECORDED: &str = "The scores are the host's word: this computer has not checked them.";

@@ -1,11 +1,10 @@
 //! A game as text: its state, its open requests, and the changes between two views of it.
 
 use bitcraps_host::api::{GameView, Timeline};
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 
 use super::condition::Condition;
 use super::{room, tournament};
+use crate::cli::output::words::local_time;
 use crate::cli::output::{grouped, plain, quantity};
 
 /// Describes a game. Its host also sees the commands that answer requests.
@@ -120,12 +119,6 @@ pub(crate) fn chips(game: &GameView, player: &str) -> Option<u64> {
 
 pub(crate) fn wants_rebuy(game: &GameView, player: &str) -> bool {
     game.rebuys.iter().any(|rebuy| rebuy.peer == player)
-}
-
-pub(crate) fn local_time(unix_ms: u64) -> String {
-    let time = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let time = time.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
-    time.strftime("%F %H:%M").to_string()
 }
 
 fn list<'a>(labels: impl Iterator<Item = &'a String>) -> String {

@@ -14,3 +14,4 @@ mod received;
 mod signal;
 pub(crate) mod start;
 pub(crate) mod stop;
+pub(crate) mod stored;

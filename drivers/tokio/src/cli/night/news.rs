@@ -18,7 +18,7 @@ use super::signal;
 use crate::cli::bot::humans::Humans;
 use crate::cli::game::page::word;
 use crate::cli::game::standings::{self, Period};
-use crate::cli::game::{honours, plan, room, scores, tournament};
+use crate::cli::game::{honours, plan, progress, room, scores, tournament};
 use crate::cli::output::labels;
 use crate::cli::session::Session;
 
@@ -177,7 +177,7 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
             lines.push(format!("{name} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
         }
     }
-    lines.extend(before.iter().flat_map(|before| plan::news(before, now)));
+    lines.extend(before.iter().flat_map(|before| progress::news(before, now)));
     if now.table_name.is_none() && before.is_some_and(|before| before.table_name.is_some()) {
         lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
         lines.extend(standings::lines(now, Period::Tonight));

@@ -30,7 +30,7 @@ use self::arrival::Arrival;
 use super::exit::Stopped;
 use super::keys;
 use super::log_target;
-use super::output::words::short;
+use super::output::names::short;
 use super::output::{Output, abstention, aside, quantity};
 use super::restore::{advice, backup_wait};
 use super::sys::{Signals, supervisor};

@@ -15,7 +15,7 @@ use bitcraps_tokio::runtime::Running;
 
 use crate::cli::exit::Usage;
 use crate::cli::log_target;
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 use crate::cli::output::{Output, absence, aside, labels};
 
 /// A warning for both sides of an application, before it is confirmed.

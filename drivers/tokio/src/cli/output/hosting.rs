@@ -4,7 +4,7 @@
 use bitcraps_host::api::{HostedSummary, PlayerView, StandingView};
 
 use super::grouped;
-use super::seat::{name, who};
+use super::names::{bet_name, who};
 
 /// The maximum number of players named in a list; the rest are counted.
 const NAMED: usize = 3;
@@ -111,9 +111,7 @@ fn returned(before: &PlayerView, now: &PlayerView, is_unseated: bool) -> Vec<Str
             && now.bets.iter().all(|still| still.bet != up.bet)
             && decided.chain(moved).all(|bet| bet.to_string() != up.bet)
     };
-    let describe = |up: &StandingView| {
-        format!("{} {}", up.bet.parse().map_or_else(|_| up.bet.clone(), name), grouped(up.amount))
-    };
+    let describe = |up: &StandingView| format!("{} {}", bet_name(&up.bet), grouped(up.amount));
     before.bets.iter().filter(is_returned).map(describe).collect()
 }
 

@@ -6,7 +6,7 @@ use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 use tokio::time::timeout;
 
-use super::words::short;
+use super::names::short;
 
 /// The time limit of a lookup. `status` has to work while the node is stuck.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);

@@ -9,6 +9,7 @@ pub(crate) mod dice_wait;
 pub(crate) mod file;
 pub(crate) mod hosting;
 pub(super) mod labels;
+pub(crate) mod names;
 pub(crate) mod qr;
 pub(crate) mod radio;
 pub(crate) mod seat;

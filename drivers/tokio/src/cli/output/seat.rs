@@ -4,8 +4,9 @@ use bitcraps_host::api::{PlayerView, RolledView, SeatView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
 
 use super::labels::Labels;
-use super::words::{INSECURE, ROLLS, seat_line, short};
-use super::{grouped, hosting, plain};
+use super::names::{spoken_name, who};
+use super::words::{INSECURE, ROLLS, seat_line};
+use super::{grouped, hosting};
 
 /// The width of a standard terminal.
 const COLUMNS: usize = 80;
@@ -34,7 +35,7 @@ pub(crate) fn rolled(result: &RollResult) -> String {
             } else {
                 "+"
             };
-            format!("{} {sign}{}", name(bet.bet), grouped(bet.net.unsigned_abs()))
+            format!("{} {sign}{}", spoken_name(bet.bet), grouped(bet.net.unsigned_abs()))
         });
         each.collect::<Vec<_>>().join(", ")
     };
@@ -46,10 +47,10 @@ pub(crate) fn rolled(result: &RollResult) -> String {
         _ => format!(". You lose {sum} ({}).", list(&decided)),
     };
     for bet in result.bets.iter().filter(|bet| bet.result == Outcome::Push) {
-        text += &format!(" {} {} is returned.", capital(&name(bet.bet)), chips(bet.stake));
+        text += &format!(" {} {} is returned.", capital(&spoken_name(bet.bet)), chips(bet.stake));
     }
     for moved in &result.moved {
-        let (from, stake) = (capital(&name(moved.from)), chips(moved.stake));
+        let (from, stake) = (capital(&spoken_name(moved.from)), chips(moved.stake));
         let number = moved.to.to_string();
         let number = number.rsplit(':').next().unwrap_or_default();
         text += &format!(" {from} {stake} goes to the {number}.");
@@ -110,17 +111,6 @@ fn next_step(view: &PlayerView, roll: &str) -> String {
             format!("waiting for the shooter; auto-roll in {} s", seconds(ms))
         }
     }
-}
-
-/// Returns a player's display name: "you" or their label.
-pub(crate) fn who(view: &PlayerView, key: &str) -> String {
-    if key == view.player {
-        return "you".into();
-    }
-    view.labels
-        .get(key)
-        .or_else(|| view.names.get(key))
-        .map_or_else(|| short(key).to_owned(), |name| plain(name))
 }
 
 /// Formats the player's view of the table for an 80×24 screen, less `reserved_lines`.
@@ -262,14 +252,6 @@ pub(crate) fn paragraph(label: &str, text: &str, max_lines: usize) -> Vec<String
         rest = rest[end..].trim_start();
     }
     lines
-}
-
-/// Returns a bet's spoken name: `place 6`, or `odds` for pass line odds.
-pub(crate) fn name(bet: Bet) -> String {
-    match bet {
-        Bet::PassOdds => "odds".to_owned(),
-        other => other.to_string().replace([':', '_'], " ").replace("dont", "don't"),
-    }
 }
 
 fn chips(chips: Chips) -> String {

@@ -8,8 +8,11 @@ use bitcraps_host::api::{
     HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
     TransactionState, TransactionView,
 };
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 
 use super::labels::Labels;
+use super::names::short;
 use super::{grouped, hosting, plain, quantity};
 
 pub(super) const ROLLS: usize = 12;
@@ -271,11 +274,13 @@ pub(crate) fn mark(marked: &MarkView) -> String {
     format!("marked: {} {}", plain(&marked.validator.called), marked.what)
 }
 
-/// Returns the first eight digits of a key or hash.
-pub(crate) fn short(id: &str) -> &str {
-    id.get(..8).unwrap_or(id)
-}
-
 pub(super) fn line(text: &mut String, label: &str, value: &str) {
     writeln!(text, "{label:<9} {value}").expect("writing to a string cannot fail");
+}
+
+/// Formats a Unix time as the local date and time.
+pub(crate) fn local_time(unix_ms: u64) -> String {
+    let time = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    let time = time.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
+    time.strftime("%F %H:%M").to_string()
 }

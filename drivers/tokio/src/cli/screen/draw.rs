@@ -3,15 +3,14 @@
 //! From top to bottom: the table and the player's chips; the dice, the call and the countdown; the
 //! felt, with players, rolls and chat beside it; the status line; and the key hints.
 
-use bitcraps_protocol::craps::Dice;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
+use super::model::position::Position;
 use super::model::{Game, Mode, Screen};
-use super::night::position::Position;
-use super::theme::{BOLD, FAINT, REVERSED, Theme, to_ascii, wrap, write, write_both};
+use super::theme::{BOLD, FAINT, REVERSED, Theme, hints, to_ascii, wrap, write, write_both};
 use super::{felt, help, night, side};
 use crate::cli::output::{grouped, hosting, plain, quantity, seat, words};
 
@@ -277,15 +276,6 @@ fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
     }
 }
 
-pub(super) fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
-    let mut spans = Vec::new();
-    for (key, what) in keys {
-        spans.push(Span::styled((*key).to_owned(), theme.key()));
-        spans.push(Span::raw(format!(" {what}   ")));
-    }
-    spans.into()
-}
-
 /// Returns the end of `text` that fits `width` columns.
 fn tail(text: &str, width: usize) -> String {
     let mut ends = text.char_indices().map(|(at, _)| &text[at..]);
@@ -309,8 +299,4 @@ fn tables(screen: &Screen, chosen: usize, theme: Theme, buffer: &mut Buffer, are
     write(buffer, foot, 0, &Line::from(Span::styled(connection_error, theme.bad())));
     let all = [("↑↓", "choose"), ("Enter", "open"), ("?", "help"), ("q", "quit")];
     write(buffer, foot, 1, &hints(theme, &all));
-}
-
-pub(super) fn faces(dice: [u8; 2]) -> String {
-    Dice::try_from((dice[0], dice[1])).map_or_else(|_| "?".into(), |dice| dice.to_string())
 }

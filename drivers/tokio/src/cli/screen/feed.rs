@@ -1,5 +1,7 @@
 //! The screen's connection to the node: refreshes the table on events and submits actions.
 
+mod stop;
+
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
@@ -15,7 +17,6 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::{Game, Progress};
-use super::night::stop;
 use crate::cli::events::non_table_event;
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::game::unseat::skip_shooter;

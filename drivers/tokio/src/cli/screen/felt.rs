@@ -7,8 +7,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::model::{Game, KEYS, PendingRequest, Screen, bet_name, title};
+use super::model::{Game, KEYS, PendingRequest, Screen, title};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, write_both};
+use crate::cli::output::names::bet_name;
 
 /// The height of a number's box: its name, its payout and three bets.
 const BOX_HEIGHT: usize = 5;

@@ -28,6 +28,7 @@ use futures_util::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::feed::{Action, Feed, Payload, Submitter, Update};
+use self::model::night::Night;
 use self::model::{Game, Mode, PendingRequest, Request, Screen};
 use self::terminal::Tty;
 use self::theme::Theme;
@@ -229,7 +230,7 @@ impl App {
             }
             Request::Visit(table) => {
                 self.night = night::feed::Feed::start(self.session.client.clone(), table);
-                self.screen.night = night::Night::default();
+                self.screen.night = Night::default();
                 self.screen.show_info("");
                 self.visit(table);
             }

@@ -1,15 +1,20 @@
 //! The screen's state and actions. Does no I/O.
 
+pub(super) mod autoplay;
 mod input;
+pub(super) mod night;
+pub(super) mod position;
+mod stake;
 
 use bitcraps_host::api::{
     ConditionView, HostedSummary, LineView, NightRequest, OperationRequest, PlayerView, TableView,
 };
 use bitcraps_protocol::craps::{Bet, BetChoice};
 
-use super::night::{Night, Page};
+use self::night::{Night, Page};
 use super::pick::{Item, Task};
 use crate::cli::outcome::ASKING;
+use crate::cli::output::names::bet_name;
 use crate::cli::output::{grouped, hosting, seat};
 
 #[derive(Clone, Debug)]
@@ -533,11 +538,6 @@ pub(super) const KEYS: [(char, &str); 11] = [
     ('9', "place:9"),
     ('0', "place:10"),
 ];
-
-/// Returns a bet's spoken name.
-pub(super) fn bet_name(bet: &str) -> String {
-    bet.parse().map_or_else(|_| bet.to_owned(), seat::name)
-}
 
 /// Returns a bet's spoken name, capitalized.
 pub(super) fn title(bet: &str) -> String {

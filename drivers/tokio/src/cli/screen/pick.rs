@@ -5,8 +5,8 @@ use bitcraps_protocol::craps::spoken::{self, Typed};
 use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
 use bitcraps_tokio::strategy::calls;
 
-use super::model::bet_name;
 use crate::cli::output::grouped;
+use crate::cli::output::names::bet_name;
 
 /// The action to apply to the selected bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;
 use tokio::sync::mpsc::{Receiver, channel};
 
+use super::model::autoplay::Autoplay;
 use super::night;
-use super::night::autoplay::Autoplay;
 use super::pick::Task;
 use crate::cli::args::{Change, Cli, Command, reworded};
 use crate::cli::commands::hosting::table::watch;

@@ -1,19 +1,18 @@
 //! The panels around the felt: players, rolls, chat and bet lists.
 
-use bitcraps_protocol::craps::BetChoice;
+use bitcraps_protocol::craps::{BetChoice, Dice};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::draw::faces;
 use super::felt::{OTHERS, brief, more_bets, short};
-use super::model::{Game, Screen, bet_name};
+use super::model::{Game, Screen};
 use super::night::text::race;
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
 use crate::cli::output::labels::fit;
-use crate::cli::output::seat::who;
+use crate::cli::output::names::{bet_name, who};
 use crate::cli::output::{chat, hosting};
 
 /// The maximum number of players listed; the rest are counted.
@@ -217,4 +216,9 @@ pub(super) fn pick(
     } else {
         wrap(buffer, foot, 1, help(&item.bet), theme.good(), explained - 1);
     }
+}
+
+/// Formats dice, or a question mark if they are not valid.
+fn faces(dice: [u8; 2]) -> String {
+    Dice::try_from((dice[0], dice[1])).map_or_else(|_| "?".into(), |dice| dice.to_string())
 }

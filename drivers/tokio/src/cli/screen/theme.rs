@@ -162,6 +162,16 @@ pub(super) fn to_ascii(buffer: &mut Buffer) {
     }
 }
 
+/// Returns a line of keys, each with its action.
+pub(super) fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
+    let mut spans = Vec::new();
+    for (key, what) in keys {
+        spans.push(Span::styled((*key).to_owned(), theme.key()));
+        spans.push(Span::raw(format!(" {what}   ")));
+    }
+    spans.into()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

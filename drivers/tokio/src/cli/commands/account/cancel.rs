@@ -2,7 +2,7 @@
 
 use bitcraps_host::api::{TransactionState, TransactionView};
 
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 use crate::cli::session::Session;
 
 /// Cancels this node's pending transactions where possible, and prints each outcome.

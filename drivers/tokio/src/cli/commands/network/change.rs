@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::show;
 use crate::cli::args::Confirm;
 use crate::cli::exit::{Usage, refusal};
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 use crate::cli::output::{absence, aside, plain};
 use crate::cli::session::Session;
 

@@ -29,7 +29,7 @@ use crate::cli::args::{Network, NewNetwork};
 use crate::cli::environment::{entropy, now};
 use crate::cli::exit::Usage;
 use crate::cli::node::validators;
-use crate::cli::output::{Output, aside, file, words};
+use crate::cli::output::{Output, aside, file, names, words};
 use crate::cli::session::Session;
 
 pub(crate) async fn run(
@@ -137,7 +137,7 @@ fn describe(view: &ChangesView, status: &StatusView) -> String {
     if let [first, ..] = &view.marked[..]
         && called.len() > 1
     {
-        let key = words::short(&first.validator.peer);
+        let key = names::short(&first.validator.peer);
         lines.push(format!(
             "marked validators are removed by the next change. A change that only removes them \
              needs no approval: bitcraps network change --remove {key}"
@@ -238,7 +238,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
              with `node --via GATEWAY`; the others pass the ticket from its `invite` to \
              `join{named}`{older}",
             view.name,
-            words::short(&view.network),
+            names::short(&view.network),
             counted(count as u64, "validator"),
         )
     })
@@ -248,7 +248,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
 pub(crate) fn cards(validators: &[String]) -> Result<Vec<ValidatorCard>, Usage> {
     let cards = validators.iter().map(|card| {
         let parsed = card.parse::<ValidatorCard>();
-        parsed.map_err(|error| Usage(format!("the card {}… {error}", words::short(card))))
+        parsed.map_err(|error| Usage(format!("the card {}… {error}", names::short(card))))
     });
     cards.collect()
 }

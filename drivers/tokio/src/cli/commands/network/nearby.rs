@@ -8,7 +8,7 @@ use bitcraps_tokio::radio::{self, Heard};
 use serde::Serialize;
 
 use crate::cli::output::Output;
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 
 #[derive(Serialize)]
 struct NearbyView {

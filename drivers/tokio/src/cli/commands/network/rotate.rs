@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _};
 use bitcraps_host::api::{ConditionView, MemberView, NewKeyRequest, NewKeyView, RotationRequest};
 
 use crate::cli::output::labels::Labels;
-use crate::cli::output::{aside, words};
+use crate::cli::output::{aside, names};
 use crate::cli::session::Session;
 
 /// Proposes a new key. In a terminal the member list must be confirmed first, unless `yes` is set.
@@ -54,7 +54,7 @@ pub(crate) fn member_status(condition: &ConditionView, labels: &Labels) -> Strin
     for key in condition.status.private.iter().flat_map(|private| &private.pending) {
         let (added, removed) =
             (difference(&key.members, members), difference(members, &key.members));
-        let id = words::short(&key.id);
+        let id = names::short(&key.id);
         text.push_str(&format!("proposed key {id} adds {added} and removes {removed}\n"));
     }
     text

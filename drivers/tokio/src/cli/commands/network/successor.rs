@@ -22,7 +22,7 @@ use crate::cli::args::{FoundSuccessor, JoinSuccessor, Successor, SuccessorFile};
 use crate::cli::commands::network;
 use crate::cli::exit::{No, Usage};
 use crate::cli::node::validators;
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
 use crate::cli::output::{Output, grouped, plain, quantity};
 use crate::cli::{environment, shell};
 

@@ -11,7 +11,7 @@ use bitcraps_tokio::strategy::calls;
 
 use crate::cli::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
 use crate::cli::exit::Usage;
-use crate::cli::output::{aside, dice_wait, grouped, hosting, seat};
+use crate::cli::output::{aside, dice_wait, grouped, hosting, names};
 use crate::cli::session::Session;
 use crate::cli::which_table::{or_default, with_call};
 
@@ -90,7 +90,7 @@ async fn bet(
             *key =
                 own.map_err(|_| Usage("use a shorter idempotency key for several bets".into()))?;
         }
-        let name = bet.parse().map_or_else(|_| bet.clone(), seat::name);
+        let name = names::bet_name(&bet);
         let done = format!("{} more on {name}, ", grouped(amount));
         let operation = OperationRequest::Bet { table, round, bet, amount };
         let result = session.play(table, operation, change, &done).await;

@@ -13,7 +13,7 @@ use crate::cli::args::Fault;
 use crate::cli::dev::cluster::Cluster;
 use crate::cli::dev::faults::{Injector, describe, random_delay};
 use crate::cli::dev::members::LOG_NAME;
-use crate::cli::dev::play::{POLL_INTERVAL, STALL_TIMEOUT};
+use crate::cli::dev::timeouts::{POLL_INTERVAL, STALL_TIMEOUT};
 use crate::cli::output::Output;
 
 /// The minimum number of new payments in a round, so that a slow machine tests as much.

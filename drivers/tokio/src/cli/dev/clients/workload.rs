@@ -18,11 +18,9 @@ use tokio::time::{sleep, timeout};
 use super::history::{Demand, History, Outcome, Payment, Read, Span, Write};
 use super::http;
 use crate::cli::dev::faults::random_delay;
-use crate::cli::dev::play::POLL_INTERVAL;
+use crate::cli::dev::funds::LARGE_SUM;
+use crate::cli::dev::timeouts::POLL_INTERVAL;
 
-/// A node's chips for ordinary payments.
-const FUNDS: u64 = 1_000_000_000_000;
-const LARGE_SUM: u64 = 10 * FUNDS;
 const LARGE_ONE_IN: u64 = 8;
 const UNKEYED_ONE_IN: u64 = 4;
 /// How often a client repeats a keyed payment whose outcome it knows.
@@ -36,11 +34,6 @@ const MAX_READ_DELAY: Duration = Duration::from_millis(250);
 const OVERLAP_DELAY: Duration = Duration::from_millis(700);
 /// The limit per node and kind of read. A linearizability check is exponential in such overlaps.
 const MAX_OPEN_READS: usize = 3;
-
-/// Returns the balance of node `index` in the genesis.
-pub(in crate::cli::dev) fn initial_chips(index: usize) -> u64 {
-    if index.is_multiple_of(2) { FUNDS + LARGE_SUM } else { FUNDS }
-}
 
 pub(super) struct Node {
     pub(super) name: String,

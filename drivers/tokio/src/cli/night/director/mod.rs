@@ -4,9 +4,8 @@
 mod announcer;
 mod notices;
 mod pace;
-pub(super) mod scene;
+mod scene;
 mod scorer;
-pub(crate) mod stored;
 mod terms;
 mod top_up;
 
@@ -38,13 +37,13 @@ use tokio::time::{Instant, sleep, sleep_until};
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
 use self::pace::Pace;
-use self::scene::{Bans, Entries, Reading};
+use self::scene::{Entries, Reading};
 use self::terms::{has_fair_limits, refusal, warn_of_terms};
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::received::{Scope, Tracker};
-use super::signal;
-use super::start::{Rematch, close_unplayed};
+use super::start::{Bans, Rematch, close_unplayed};
+use super::{signal, stored};
 use crate::cli::bot::humans::Humans;
 use crate::cli::exit::{cause, sentence};
 use crate::cli::game::standings;

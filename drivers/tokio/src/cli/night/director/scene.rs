@@ -12,12 +12,7 @@ use bitcraps_protocol::night::director::{Linked, Scene};
 use bitcraps_protocol::time::BlockTime;
 use tokio::sync::oneshot;
 
-/// The keys that are barred from a table or its chat, which a rematch keeps.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Bans {
-    pub(crate) removed: Vec<String>,
-    pub(crate) muted: Vec<String>,
-}
+use crate::cli::night::start::Bans;
 
 pub(super) struct Reading {
     pub(super) scene: Scene,

@@ -25,8 +25,7 @@ use tokio::time::{Instant, sleep};
 use self::plan::{Funds, Plan};
 use self::record::Record;
 pub(super) use self::renewal::renew_link;
-use super::director::scene::Bans;
-use super::director::stored;
+use super::stored;
 use crate::cli::args::Host;
 use crate::cli::exit::Usage;
 use crate::cli::game::unseat::{self, unseat};
@@ -63,6 +62,13 @@ pub(crate) struct Night {
     pub(crate) is_new: bool,
     /// The warning that its rules differ from the last night's.
     pub(crate) rules_change: Option<String>,
+}
+
+/// The keys that are barred from a table or its chat, which a rematch keeps.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Bans {
+    pub(crate) removed: Vec<String>,
+    pub(crate) muted: Vec<String>,
 }
 
 /// The terms on which a running `host` begins another night.

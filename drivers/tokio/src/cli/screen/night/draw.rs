@@ -8,15 +8,15 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::{NO_GAME, Page, Row, Wish, text};
+use super::text;
 use crate::cli::game::condition::{Condition, describe_hold};
 use crate::cli::game::standings::{self, Period};
 use crate::cli::game::text::wants_rebuy;
 use crate::cli::game::{plan, scores};
 use crate::cli::output::{grouped, hosting, plain};
-use crate::cli::screen::draw::hints;
+use crate::cli::screen::model::night::{NO_GAME, Page, Row, Wish};
 use crate::cli::screen::model::{Game, Screen};
-use crate::cli::screen::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
+use crate::cli::screen::theme::{BOLD, FAINT, REVERSED, Theme, hints, wrap, wrap_lines, write};
 
 /// The width of the column of players in the owner's list.
 const NAME_WIDTH: u16 = 44;
@@ -121,7 +121,7 @@ pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<
         }
         let progress = match screen.position() {
             Some(_) if screen.awaits_scores() => Some("The host is counting the scores.".into()),
-            None if text::may_lack_terms(game, &table.seat) => Some(text::SIT_FOR_TERMS.into()),
+            None if plan::may_lack_terms(game, &table.seat) => Some(text::SIT_FOR_TERMS.into()),
             Some(it) => it
                 .excess()
                 .or_else(|| it.target(game))

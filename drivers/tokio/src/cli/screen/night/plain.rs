@@ -10,9 +10,7 @@ use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
 use tokio::time::sleep;
 
-use super::autoplay::Autoplay;
 use super::feed::{Feed, Update};
-use super::position::Position;
 use super::text;
 use crate::cli::args::game::{Game, GameCommand, join_name};
 use crate::cli::args::{Change, Cli, Command, reworded};
@@ -23,9 +21,11 @@ use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
 use crate::cli::game::condition::Condition;
 use crate::cli::game::text::news;
-use crate::cli::game::{self, honours, scores, tournament};
+use crate::cli::game::{honours, plan, scores, tournament};
 use crate::cli::output::hosting::LOBBY;
-use crate::cli::output::{aside, grouped, seat};
+use crate::cli::output::{aside, grouped, names};
+use crate::cli::screen::model::autoplay::Autoplay;
+use crate::cli::screen::model::position::Position;
 use crate::cli::screen::{feed as table_feed, model};
 use crate::cli::session::Session;
 
@@ -52,7 +52,7 @@ pub(in crate::cli::screen) async fn follow(
                     announce(session, night.as_ref(), now, &own)?;
                     if night.is_none()
                         && let Ok(seat) = client.seat(table, None).await
-                        && text::may_lack_terms(now, &seat)
+                        && plan::may_lack_terms(now, &seat)
                     {
                         aside(text::SIT_FOR_TERMS);
                     }
@@ -157,7 +157,7 @@ pub(in crate::cli::screen) async fn stake(
     }
     let bet =
         OperationRequest::Bet { table, round: view.seat.round, bet: line.to_string(), amount };
-    let done = format!("{} more on {}, ", grouped(amount), seat::name(line));
+    let done = format!("{} more on {}, ", grouped(amount), names::spoken_name(line));
     session.play(table, bet, change, &done).await
 }
 
@@ -183,12 +183,11 @@ fn contest(game: &GameView, own: &str) -> Vec<String> {
     });
     let race = text::race(game, own).map(|race| text::sentence(&race));
     // The input may be a script, which decides for itself whether to sit.
-    let seat = (race.is_none() && text::needs_seat(game, own))
+    let seat = (race.is_none() && plan::needs_seat(game, own))
         .then(|| "To be counted in tonight, you need a seat: sit".to_owned());
     let advice = (is_host && race.is_some()).then(|| text::BANK_ADVICE.to_owned());
     let name = text::is_unnamed(game, own).then(|| "To choose your name, type: name NAME".into());
-    let rest = game::plan::is_tournament_resting(game)
-        .then(|| text::sentence(game::plan::TOURNAMENT_REST));
+    let rest = plan::is_tournament_resting(game).then(|| text::sentence(plan::TOURNAMENT_REST));
     let lines = [lobby, rest, seat, name, race, advice].into_iter().flatten();
     Condition::of(game).terms.into_iter().chain(lines).chain(scores::warnings(game)).collect()
 }
@@ -223,7 +222,7 @@ pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str)
 /// Returns whether the table is known to belong to a game without breaks.
 pub(in crate::cli::screen) async fn are_breaks_off(session: &Session, table: u32) -> bool {
     let Ok(table) = session.client.table(table).await else { return false };
-    session.client.game(&table.owner).await.is_ok_and(|game| game::plan::are_breaks_off(&game))
+    session.client.game(&table.owner).await.is_ok_and(|game| plan::are_breaks_off(&game))
 }
 
 /// Returns whether [`act`] handles the lines that start with `word`.

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use bitcraps_host::api::{GameView, PlayerView, RankView};
+use bitcraps_host::api::{GameView, RankView};
 
 use crate::cli::game::scores;
 use crate::cli::output::labels::has_name;
@@ -67,27 +67,6 @@ pub(super) fn is_unnamed(game: &GameView, own: &str) -> bool {
 
 pub(super) fn sentence(text: &str) -> String {
     format!("{}.", capital(text))
-}
-
-/// Returns whether the member `own` needs a seat to be listed in the lobby or to get equal chips.
-pub(super) fn needs_seat(game: &GameView, own: &str) -> bool {
-    let has_equal_chips = game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
-    // The host repeats its notices only for those who sit.
-    let is_unplayed = game.tonight.players.iter().all(|row| !row.has_bet && row.on_table == 0);
-    let may_be_lobby = game.plan.is_none() && game.paused && is_unplayed;
-    (game.is_in_lobby() || may_be_lobby || has_equal_chips || game.tournament().is_some())
-        && may_play(game, own)
-}
-
-/// Returns whether the night may have terms that this node hears only once its player sits.
-pub(super) fn may_lack_terms(game: &GameView, seat: &PlayerView) -> bool {
-    game.plan.is_none() && !seat.seated && may_play(game, &seat.player)
-}
-
-fn may_play(game: &GameView, own: &str) -> bool {
-    let is_member = game.overall.players.iter().any(|row| row.player.peer == own);
-    let may_sit = game.host.peer != own && game.removed.iter().all(|it| it.peer != own);
-    game.round.is_some() && is_member && may_sit
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::night::{CLEO, game, picture, sent, show};
 use super::{ANNA, BERT, Fixture, Game, Request, Screen, press};
 use crate::cli::game::condition::Condition;
 use crate::cli::game::standings::{self, Period};
-use crate::cli::game::{plan, scores, tournament};
+use crate::cli::game::{plan, progress, scores, tournament};
 use crate::cli::screen::night::plain;
 
 /// A tournament of two come-outs per round, with the scores of Anna and Bert.
@@ -295,7 +295,7 @@ fn rest_of_a_fair_tournament_names_its_cause_and_no_player_can_end_it() {
     resting.paused = true;
     resting.plan.as_mut().unwrap().hold = Some(Hold::new(HoldKind::Rest, None, 0));
     let news = format!("{}; to play on, type: resume", plan::TOURNAMENT_REST);
-    assert_eq!(plan::news(&playing, &resting), [news]);
+    assert_eq!(progress::news(&playing, &resting), [news]);
     assert!(Condition::of(&resting).progress.starts_with(plan::TOURNAMENT_REST));
     let mut screen = screen(awaited(&Fixture::new().sit()), resting);
     let shown = picture(&screen);
@@ -398,15 +398,15 @@ fn condition_says_who_is_offline_and_whom_the_table_waits_for() {
     let view = awaited(&Fixture::new().sit().bet(&[("pass", 25)]));
     let condition = Condition::new(&offline, Some((&view.table, &view.seat.hosting.unwrap())));
     assert_eq!(condition.awaited(), "bert (offline) to bet the stake; anna to be ready");
-    assert_eq!(plan::news(&online, &offline), ["bert is offline"]);
-    assert_eq!(plan::news(&offline, &online), ["bert is back"]);
-    assert_eq!(plan::news(&offline, &offline), [""; 0]);
+    assert_eq!(progress::news(&online, &offline), ["bert is offline"]);
+    assert_eq!(progress::news(&offline, &online), ["bert is back"]);
+    assert_eq!(progress::news(&offline, &offline), [""; 0]);
 }
 
 #[test]
 fn rounds_standings_and_the_winner_follow_the_score() {
     assert_eq!(
-        plan::news(&night(1, [0, 0]), &night(2, [-5, 60])),
+        progress::news(&night(1, [0, 0]), &night(2, [-5, 60])),
         ["Round 2: the stake is 25. Standings: 1. bert 60, 2. anna -5."]
     );
     assert_eq!(

@@ -12,9 +12,9 @@ use serde::Serialize;
 
 use super::{GENESIS_ADVICE, HEADER_ADVICE};
 use crate::cli::exit::No;
-use crate::cli::game::text::local_time;
 use crate::cli::game::{scores, tournament};
-use crate::cli::output::words::short;
+use crate::cli::output::names::short;
+use crate::cli::output::words::local_time;
 use crate::cli::output::{Output, aside, grouped, plain};
 
 /// The start of the file in any version.

@@ -19,8 +19,8 @@ use crate::cli::exit::Usage;
 use crate::cli::game::standings::{
     Period, bettors, is_scored, lines, name, ranking, stored, verdict,
 };
-use crate::cli::game::text::local_time;
 use crate::cli::game::{find, scores, tournament};
+use crate::cli::output::words::local_time;
 use crate::cli::output::{aside, listed, signed};
 use crate::cli::session::{Session, timeline};
 

@@ -7,13 +7,13 @@ use bitcraps_host::api::night_records::{self, StoredNight};
 use bitcraps_protocol::night::{Audit, Report};
 use bitcraps_tokio::data_dir::DataDir;
 
-use crate::cli::night::director;
+use crate::cli::night;
 use crate::cli::output::aside;
 
 /// Adds the recorded results to games that were read from the journal.
 pub(super) fn complete(data_dir: &DataDir, games: &mut [GameView]) {
     // `host` reports a damaged file.
-    let director = director::stored::load(data_dir).unwrap_or_default();
+    let director = night::stored::load(data_dir).unwrap_or_default();
     let records = night_records::load(data_dir).unwrap_or_else(|error| {
         aside(&format!("warning: {error}"));
         Vec::new()
@@ -42,7 +42,7 @@ pub(super) fn complete(data_dir: &DataDir, games: &mut [GameView]) {
 
 /// Returns the numbers of the nights of which this computer has no record.
 pub(super) fn missing(data_dir: &DataDir, games: &[GameView]) -> Vec<u32> {
-    let director = director::stored::load(data_dir).unwrap_or_default();
+    let director = night::stored::load(data_dir).unwrap_or_default();
     let is_recorded = |game: &GameView| {
         game.score_check.is_some()
             || director.results().any(|results| results.started_ms == game.started_ms)

@@ -14,7 +14,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
 use crate::cli::game::tournament::after_readmission;
-use crate::cli::output::{chat, grouped, hosting, plain, seat, words};
+use crate::cli::output::{chat, grouped, hosting, names, plain, seat, words};
 use crate::cli::session::Session;
 use crate::cli::which_table::{find, unless_closed};
 
@@ -134,7 +134,7 @@ impl<'s> Watch<'s> {
                 } else if output.json || !io::stdout().is_terminal() {
                     // A program gets every message as it was sent.
                     output.answer(&Said { event: &event, notice }, || {
-                        format!("{}: {}", seat::who(&self.seat, from), plain(text))
+                        format!("{}: {}", names::who(&self.seat, from), plain(text))
                     })?;
                 } else if let Some(text) = self.chat_text(&line) {
                     output.words(&text)?;
@@ -220,7 +220,7 @@ impl<'s> Watch<'s> {
 
     fn chat_text(&self, line: &LineView) -> Option<String> {
         let (from, text) =
-            chat::shown(line, &seat::who(&self.seat, &line.from), &self.view.table.owner)?;
+            chat::shown(line, &names::who(&self.seat, &line.from), &self.view.table.owner)?;
         Some(format!("{from}: {text}"))
     }
 

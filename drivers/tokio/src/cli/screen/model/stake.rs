@@ -20,7 +20,7 @@ pub(in crate::cli::screen) struct ComeOuts {
 }
 
 impl ComeOuts {
-    pub(super) fn observe(&mut self, position: &Position, now: Instant) {
+    pub(in crate::cli::screen) fn observe(&mut self, position: &Position, now: Instant) {
         let (round, played) = self.counted.get_or_insert((position.round, position.played()));
         if position.round > *round {
             *round = position.round;
@@ -73,17 +73,17 @@ impl KeyGuard {
         }
     }
 
-    pub(in crate::cli::screen) const fn on_stake(&mut self, position: &Position) {
+    pub(super) const fn on_stake(&mut self, position: &Position) {
         self.sent = Some((position.round, position.line));
         self.idle_since = None;
     }
 
-    pub(in crate::cli::screen) const fn on_stake_failed(&mut self) {
+    pub(super) const fn on_stake_failed(&mut self) {
         self.sent = None;
     }
 
     /// Returns whether a stake was sent that `position` does not include yet.
-    pub(in crate::cli::screen) fn is_stake_unseen(&self, position: &Position) -> bool {
+    pub(super) fn is_stake_unseen(&self, position: &Position) -> bool {
         self.sent == Some((position.round, position.line))
     }
 }

@@ -6,9 +6,9 @@ use bitcraps_host::api::GameView;
 use bitcraps_host::api::night::{NightPlan, Tournament};
 use bitcraps_protocol::craps::Bet;
 
+use super::Game;
 use crate::cli::game::tournament;
 use crate::cli::output::grouped;
-use crate::cli::screen::model::Game;
 
 pub(in crate::cli::screen) struct Position {
     tournament: Tournament,

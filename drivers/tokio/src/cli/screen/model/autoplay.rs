@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{GameView, OperationRequest};
 
+use super::Game;
 use super::position::Position;
 use super::stake::ComeOuts;
 use crate::cli::game::tournament::line_bets;
-use crate::cli::screen::model::Game;
 
 const SIT_DELAY: Duration = Duration::from_secs(1);
 /// The time from a roll, or from the stake, until Ready.

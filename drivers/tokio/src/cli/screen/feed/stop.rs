@@ -9,14 +9,14 @@ use bitcraps_tokio::api_client::Client;
 use tokio::sync::mpsc::Sender;
 use tokio::time::sleep;
 
-use super::super::feed::Update;
+use super::Update;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A block that is this much later than the notice shows that play has gone on.
 const STOPPING_MS: u64 = 10_000;
 
 /// Reports every stop and return of the table's owner.
-pub(in crate::cli::screen) async fn watch(client: Client, table: u32, updates: Sender<Update>) {
+pub(super) async fn watch(client: Client, table: u32, updates: Sender<Update>) {
     let mut owner = None;
     let mut was_stopped = false;
     loop {
