@@ -116,8 +116,8 @@ impl Audit {
             self.rolls.split_off(&first);
             self.has_refetched = false;
         }
-        // The final record decides the verdict, so it earns one more refetch: at the last one, this
-        // node may still have had the chain from before a restore.
+        // The final record decides the verdict, so it earns one more refetch. During the previous
+        // refetch, this node may still have had the chain from before a restore.
         self.has_refetched &= before.is_final() || !now.is_final();
         self.dossier = dossier.clone();
         self.has_all_rolls = false;
@@ -230,8 +230,9 @@ impl Audit {
                     }
                     // Until then, the host may correct it, and a restore may have undone it.
                     let is_settled = roll < record.next_roll && self.has_same_rolls();
-                    // A restore that the witness has missed may have undone its bet, but cannot
-                    // have added one. The first restart is the tournament's own start.
+                    // A restore that the witness has missed may have undone its bet. Only a claim
+                    // of no bet is excused, or the host could invent bets by signing a restart.
+                    // The first restart is the tournament's own start.
                     let mut restarts = record.restarts.iter().skip(1);
                     let may_be_undone = line == 0 && restarts.any(|restart| restart.roll <= roll);
                     if is_settled && !may_be_undone {
