@@ -7,7 +7,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -182,10 +182,10 @@ fn cycles_and_table_errors_are_reported() {
 }
 
 #[test]
-fn cycles_are_found_at_any_depth() {
+fn cycles_are_found_at_any_depth_and_through_a_parents_imports() {
     let sources = [
         ("lib.rs", "mod cli { mod a; mod b { use super::a; } }"),
-        ("cli/a.rs", "mod deep { mod x { use super::y::Y; } mod y { use super::x::X; } }"),
+        ("cli/a.rs", "mod deep { use x::X; mod x { use super::y::Y; } mod y { use super::X; } }"),
     ];
     let tree = Tree::of_driver(write(&sources).path(), "it");
     assert_eq!(tree.nested_cycles(&["cli"]), ["cli::a::deep::x", "cli::a::deep::y"]);
@@ -260,6 +260,8 @@ struct Tree {
     uses: Vec<Use>,
     /// The root's imports: the name or `*`, and the first segment of its path.
     exports: Vec<(String, String)>,
+    /// The names that modules import, as paths, each with the first segment of its source.
+    imports: BTreeMap<Vec<String>, String>,
     structs: Vec<Struct>,
 }
 
@@ -350,7 +352,12 @@ impl Tree {
     fn cycles(&self, parent: &[&str]) -> Vec<&str> {
         let edges = self.uses.iter().filter_map(|Use { from, to, .. }| {
             let user = below(from, parent)?.first()?.as_str();
-            let used = below(to, parent)?.first()?.as_str();
+            let mut used = below(to, parent)?.first()?.as_str();
+            let path = &to[..=parent.len()];
+            if !self.modules.contains(path) {
+                // `super::Name` may be an item of a sibling, which the parent imports.
+                used = self.imports.get(path)?;
+            }
             (user != used).then_some((user, used))
         });
         let mut reaches: BTreeSet<_> = edges.collect();
@@ -424,9 +431,12 @@ impl Tree {
         };
         path.push(last);
         self.add(&path, is_public);
+        let source = path.into_iter().find(|segment| segment != "self" && segment != "crate");
+        let Some(source) = source else { return };
         if self.current.is_empty() {
-            let source = path.into_iter().find(|it| it != "self" && it != "crate");
-            self.exports.extend(source.map(|source| (name, source)));
+            self.exports.push((name, source));
+        } else {
+            self.imports.insert([self.current.clone(), vec![name]].concat(), source);
         }
     }
 }

@@ -40,9 +40,9 @@ pub(crate) use node::{
 };
 pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
-    Hand, HandPlay, HandSimulate, HouseOptions, Odds, OpenTable, Receipt, Roll, Table, Verify,
+    Hand, HandPlay, HandSimulate, HouseOptions, Odds, OpenTable, Receipt, Table, Verify,
 };
-pub(crate) use words::{BetName, PartialStake, Stake, TableNames, TicketText, reworded};
+pub(crate) use words::{BetName, PartialStake, Roll, Stake, TableNames, TicketText, reworded};
 use words::{any_chips, chips};
 
 const GLOBAL: &str = "Options for every command";

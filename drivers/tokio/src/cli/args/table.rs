@@ -7,29 +7,7 @@ use bitcraps_host::duration;
 use clap::{Args, Subcommand};
 
 use super::help::{DRAW_HELP, FUND_HELP, HAND_EXAMPLES, OPEN_HELP, SIMULATE_HELP, STATS_HELP};
-use super::{Change, chips};
-
-/// One roll of one table, written as `1:17`.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Roll {
-    pub(crate) table: u32,
-    pub(crate) round: u64,
-}
-
-impl Roll {
-    pub(super) const FORM: &str = "expected TABLE:ROLL, such as 1:17";
-}
-
-impl std::str::FromStr for Roll {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wrong = Self::FORM;
-        let (table, round) = text.split_once(':').ok_or(wrong)?;
-        let (table, round) = (table.parse().map_err(|_| wrong)?, round.parse().map_err(|_| wrong)?);
-        Ok(Self { table, round })
-    }
-}
+use super::{Change, Roll, chips};
 
 #[derive(Debug, Args)]
 pub(crate) struct Receipt {

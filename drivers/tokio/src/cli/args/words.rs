@@ -1,4 +1,4 @@
-//! Custom argument parsers: multi-word bets, formatted amounts and table names.
+//! Custom argument parsers: multi-word bets, formatted amounts, table names and rolls.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -13,8 +13,6 @@ use bitcraps_tokio::strategy::calls;
 use clap::builder::TypedValueParser;
 use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
-
-use super::Roll;
 
 /// The bets of one call and their stakes, written as `pass 10`, `place 6 12` or `44 inside`.
 #[derive(Debug)]
@@ -168,6 +166,28 @@ impl TableNames {
             _ => argument,
         });
         command.mut_subcommands(|command| self.attach_to(command))
+    }
+}
+
+/// One roll of one table, written as `1:17`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Roll {
+    pub(crate) table: u32,
+    pub(crate) round: u64,
+}
+
+impl Roll {
+    const FORM: &str = "expected TABLE:ROLL, such as 1:17";
+}
+
+impl FromStr for Roll {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let wrong = Self::FORM;
+        let (table, round) = text.split_once(':').ok_or(wrong)?;
+        let (table, round) = (table.parse().map_err(|_| wrong)?, round.parse().map_err(|_| wrong)?);
+        Ok(Self { table, round })
     }
 }
 
