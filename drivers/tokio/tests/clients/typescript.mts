@@ -1,10 +1,13 @@
 // Plays a roll with the types that openapi-typescript wrote. Checked and run by `clients.sh`.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import createClient from 'openapi-fetch';
 import type { components, paths } from './api.mjs';
 
 type Schemas = components['schemas'];
+
+const MAX_RETRIES = 30;
 
 const headers = { Authorization: `Bearer ${process.env.token}` };
 const api = createClient<paths>({ baseUrl: process.env.url, headers });
@@ -16,9 +19,19 @@ async function read<T>(request: Promise<{ data?: T; error?: Schemas['FailureBody
   return data;
 }
 
+/** Sends an operation. The three clients together exceed the rate limit on opening tables, so it retries when told to. */
+async function send(operation: Schemas['OperationRequest']) {
+  for (let retries = 0; ; retries += 1) {
+    const response = await api.POST('/v1/transactions', { body: { operation, wait: true } });
+    const failure = response.error?.error;
+    if (failure?.effect !== 'none' || !failure.retry_after_ms || retries === MAX_RETRIES) return response;
+    await sleep(failure.retry_after_ms);
+  }
+}
+
 /** Submits an operation, and waits until it is final. */
 async function submit(operation: Schemas['OperationRequest']): Promise<Schemas['FinalPlay']> {
-  let played = await read(api.POST('/v1/transactions', { body: { operation, wait: true } }));
+  let played = await read(send(operation));
   while (played.state === 'waiting') {
     const params = { path: { id: played.id }, query: { wait: true } };
     played = await read(api.GET('/v1/transactions/{id}', { params }));
