@@ -79,14 +79,20 @@ test('the table is drawn before the WebAssembly arrives, and a round is played b
   await page.route('**/node.wasm', hold, { times: 1 });
   await page.reload({ waitUntil: 'commit' });
   const held = /** @type {import('playwright-core').Route} */ (await wasm);
-  for (const part of ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip'])
-    await page.locator(part).first().waitFor();
+  await page.locator('#cloth').waitFor();
+  // The bets stay hidden until the page knows whether the night is a tournament.
+  const parts = ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip'];
+  for (const part of parts) {
+    await page.locator(part).first().waitFor({ state: 'attached' });
+    assert.ok(await page.locator(part).first().isHidden(), part);
+  }
   assert.deepEqual(
     [await page.locator('#go b').textContent(), await page.locator('#purse').textContent()],
     ['Connecting…', ''],
   );
   await held.continue();
   await hasChips(page, 500);
+  for (const part of parts) await page.locator(part).first().waitFor();
 
   /** Presses Tab until an element has the focus. @param {string} selector */
   const tabTo = async (selector) => {
