@@ -70,11 +70,10 @@ def parsed(lines):
 
 
 def cli_breaks(old, new):
-    """Returns the incompatible changes, and the number of commands and flags compared."""
-    lost, compared = [], 0
+    """Returns the incompatible changes."""
+    lost = []
     old, new = parsed(old), parsed(new)
     for name, flags in old.items():
-        compared += 1
         if name not in new:
             lost.append(f"{name}: the command is gone")
             continue
@@ -83,7 +82,6 @@ def cli_breaks(old, new):
             if flag == "usage":
                 lost += (f"{name}: {why}" for why in usage_breaks(was, now))
                 continue
-            compared += 1
             if now is None:
                 lost.append(f"{name}: {flag} is gone")
                 continue
@@ -101,7 +99,7 @@ def cli_breaks(old, new):
             ]
             if len(values) == 2 and values[0] - values[1]:
                 lost.append(f"{name}: {flag} no longer takes {values[0] - values[1]}")
-    return lost, compared
+    return lost
 
 
 def usage_breaks(old, new):

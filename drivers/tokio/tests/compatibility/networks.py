@@ -141,11 +141,7 @@ class Season(Night):
     def table(self):
         return self[self.names[0]].get(f"/v1/tables/{self.game()['table']}")
 
-    def start_validators(self):
+    def start_validators(self, *flags):
         for name in self.names:
-            self.start(
-                name,
-                "node",
-                "--peers",
-                ",".join(f"127.0.0.1:{self.port(other)}" for other in self.names if other != name),
-            )
+            peers = ",".join(f"127.0.0.1:{self.port(other)}" for other in self.names if other != name)
+            self.start(name, "node", *flags, *(("--peers", peers) if peers else ()))

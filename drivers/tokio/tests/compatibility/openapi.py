@@ -61,9 +61,7 @@ def promises(document):
 
 
 def lost(old, new):
-    """Returns what was removed or is newly required, and the number of items compared."""
+    """Returns what was removed or is newly required."""
     (offered, demanded), (offers, demands) = promises(old), promises(new)
     gone = [f"{line} is gone" for line in sorted(offered - offers)]
-    return gone + [
-        f"{at} now needs {name}" for at, name in sorted(demands - demanded) if f"{at}: object" in offered
-    ], len(offered)
+    return gone + [f"{at} now needs {name}" for at, name in sorted(demands - demanded) if f"{at}: object" in offered]

@@ -1,4 +1,4 @@
-"""The files of the recorded releases, and the maker and tour of each."""
+"""The files of the recorded releases, and the tour of each."""
 
 import gzip
 import importlib
@@ -9,6 +9,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 RELEASED = HERE.parent / "released"
+# The folder, beside those of the releases, with the interface of the newest one.
+INTERFACE = "interface"
 
 
 class Release:
@@ -18,11 +20,9 @@ class Release:
         self.directory, self.version = directory, directory.name
         self.archive = directory / "data.tar.gz"
 
-    def module(self, package):
-        """Imports this version's module from `makers` or `tours`, or else the newest earlier one."""
-        names = {numbers(path.stem[1:], "_"): path.stem for path in (HERE / package).glob("v*.py")}
-        newest = max(version for version in names if version <= numbers(self.version))
-        return importlib.import_module(f"{package}.{names[newest]}")
+    def tour(self):
+        """Returns the class of this version's tour."""
+        return importlib.import_module(f"tours.v{self.version.replace('.', '_')}").Tour
 
     def facts(self):
         return json.loads((self.directory / "facts.json").read_text())
@@ -30,12 +30,6 @@ class Release:
     def write_facts(self, made, found):
         text = json.dumps({"made": made, "found": found}, separators=(",", ":"), sort_keys=True)
         (self.directory / "facts.json").write_text(text.replace('},"', '},\n"') + "\n")
-
-    def lines(self, *names):
-        return [line for name in names for line in (self.directory / f"{name}.txt").read_text().splitlines()]
-
-    def write_lines(self, name, lines):
-        (self.directory / f"{name}.txt").write_text("".join(f"{line}\n" for line in lines))
 
     def pack(self, home):
         """Archives a directory reproducibly: without owners, times, sockets or logs."""
@@ -66,5 +60,5 @@ def releases(directory=RELEASED):
     return sorted(found, key=lambda release: numbers(release.version))
 
 
-def numbers(version, separator="."):
-    return tuple(map(int, version.split(separator)))
+def numbers(version):
+    return tuple(map(int, version.split(".")))

@@ -12,7 +12,18 @@ from namespace import IN_NAMESPACE, isolate
 from product import scratch_directory
 from releases import Release
 
-RESULTS = "facts", "exits", "responses", "failures", "assertions", "left_out", "times"
+RESULTS = (
+    "facts",
+    "interface",
+    "exits",
+    "responses",
+    "openapi",
+    "failures",
+    "assertions",
+    "upgrades",
+    "left_out",
+    "times",
+)
 
 
 def require_programs(binary):
@@ -21,8 +32,8 @@ def require_programs(binary):
             sys.exit(f"{path} does not exist: build it with `cargo test-all --no-run`")
 
 
-def run_tours(releases, binary, shapes):
-    """Yields each release in order with the results of its tour, after adding the tour's JSON to `shapes`.
+def run_tours(releases, binary):
+    """Yields each release in order with the results of its tour.
 
     All tours use the same ports, so they run in parallel only if each can have a network namespace.
     """
@@ -33,10 +44,7 @@ def run_tours(releases, binary, shapes):
         return release, SimpleNamespace(**json.loads(output))
 
     with ThreadPoolExecutor(len(releases) if enter else 1) as pool:
-        for release, tour in pool.map(run, releases):
-            for name, text in tour.responses:
-                shapes.add(name, json.loads(text))
-            yield release, tour
+        yield from pool.map(run, releases)
 
 
 def main(directory, binary):
@@ -45,7 +53,7 @@ def main(directory, binary):
     release = Release(Path(directory))
     with scratch_directory() as home:
         release.unpack(home)
-        tour = release.module("tours").Tour(binary, home, release.facts()["made"])
+        tour = release.tour()(binary, home, release.facts()["made"])
         tour.run()
     json.dump({name: getattr(tour, name) for name in RESULTS}, sys.stdout)
 

@@ -90,6 +90,15 @@ class Shapes:
                 self._add(f"{path}[]", inner)
         types.add(kind)
 
+    def keep_variants(self, earlier):
+        """Adds the optional keys, and the nulls, that an earlier recording has seen and these responses have not."""
+        gone = {line.partition(": ")[0] for line in earlier.lost(self, has_all_responses=True)}
+        for path, types in earlier.types.items():
+            if path in self.types:
+                self.types[path] |= types & {"null", "missing"}
+            elif not any(path == root or path.startswith((f"{root}.", f"{root}[", f"{root} ")) for root in gone):
+                self.types[path] = types
+
     def lines(self):
         may = {path: {"null"} if path.rpartition(".")[2] in MAY_BE_NULL else set() for path in self.types}
         for path in filter(re.compile(MAY_BE_MISSING).search, may):
@@ -97,8 +106,8 @@ class Shapes:
         return sorted(f"{path} {'|'.join(sorted(types | may[path]))}" for path, types in self.types.items())
 
     def lost(self, new, has_all_responses):
-        """Returns the removed keys and changed types, and the number of keys compared."""
-        lost, compared = [], 0
+        """Returns the removed keys and changed types."""
+        lost = []
         for path, types in sorted(self.types.items()):
             parent = re.sub(r"(\.[^.\[]+|\[\])$", "", path)
             if path not in new.types:
@@ -110,8 +119,7 @@ class Shapes:
                 else:
                     lost.append(f"{path}: is gone")
                 continue
-            compared += 1
             new_types = new.types[path] - types - ({"int"} if "float" in types else set())
             if new_types and types - {"null", "missing"}:
                 lost.append(f"{path}: was {'|'.join(sorted(types))}, and is {'|'.join(sorted(new.types[path]))}")
-        return lost, compared
+        return lost

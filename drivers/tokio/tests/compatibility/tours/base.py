@@ -1,4 +1,7 @@
-"""What all tours share: running their parts, and recording facts, exit codes and JSON.
+"""What all tours share: running their parts, and recording what they find.
+
+`facts` are values of the stored data, which never change. `interface`, `exits` and the JSON of `responses` describe the
+program, and are compared with the last release's.
 
 The names under which a tour records something are keys in the releases' files, so they cannot change.
 """
@@ -13,9 +16,9 @@ import traceback
 from http.client import HTTPException
 from pathlib import Path
 
-import openapi
 from facts import differences, only, without
 from product import CheckError, Product, first_json, page_request, until
+from upgrade import Stored, upgrade
 
 SCENARIO_KEYS = "seed", "nodes", "players", "light", "byzantine", "private", "timeline"
 SWARM = "swarm", "--scenario", "sim/newest.toml", "--seeds", "1..2", "--jobs", "1"
@@ -26,17 +29,20 @@ class BaseTour:
 
     # The methods to run, in order. A part may depend on earlier ones.
     PARTS = ()
+    # The network that `newest_rules` upgrades.
+    NETWORK: Stored
 
     def __init__(self, binary, home, made):
         self.product, self.home, self.made = Product(binary, home), home, made
-        self.facts, self.exits, self.responses = {}, {}, []
-        self.failures, self.left_out, self.times = [], [], []
+        self.facts, self.interface, self.exits, self.responses = {}, {}, {}, []
+        self.openapi = None
+        self.failures, self.left_out, self.times, self.upgrades = [], [], [], []
         self.assertions = 0
         self.final_height = 0
 
     def run(self):
         """Runs every part, even after a failure."""
-        for name in self.PARTS:
+        for name in "newest_rules", *self.PARTS:
             started, cpu = time.monotonic(), sum(os.times()[:4])
             try:
                 getattr(self, name)()
@@ -159,12 +165,9 @@ class BaseTour:
         lines = self.product.run("hand", "play", "hands.jsonl").splitlines()
         return [without(json.loads(line), "reason") for line in lines]
 
-    def compare_openapi(self, node):
-        lost, compared = openapi.lost(
-            json.loads(Path(self.at("openapi.json")).read_text()), node.get("/v1/openapi.json")
-        )
-        self.failures += (f"in the OpenAPI document, {line}" for line in lost)
-        self.assertions += compared
+    def newest_rules(self):
+        """A copy of the release's network reaches the newest rules, and plays on."""
+        self.upgrades.append(upgrade(self.product.binary, self.home, self.NETWORK))
 
     def return_spare_key(self, node, maya):
         """A stored spare key is given to the page that shows the code."""

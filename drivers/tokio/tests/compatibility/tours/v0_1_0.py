@@ -10,14 +10,18 @@ from pathlib import Path
 from facts import STATUS_KEYS
 from namespace import make_local_network
 from product import CheckError, Events, until
+from releases import RELEASED
 from tours.base import BaseTour
+from upgrade import Stored
 
 GENESIS = ("--genesis", "dev/genesis")
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("friends", ("bob", "alice"), "carols.receipt")
     PARTS = (
         "files",
+        "offline",
         "directories",
         "stored_state",
         "exit_codes",
@@ -59,6 +63,14 @@ class Tour(BaseTour):
         self.facts["all odds"] = {
             view["bet"]: view["per_bet_made"] for view in self.json("odds", called="bitcraps odds, all")
         }
+
+    def offline(self):
+        """A receipt holds under its genesis and under its header, and has the dice of the exported hand."""
+        files = RELEASED / "0.1.0/offline"
+        third = json.loads(self.product.run("hand", "play", files / "hands.jsonl").splitlines()[2])
+        for trust in "genesis", "header":
+            shown = self.product.json("verify", files / "roll.receipt", f"--{trust}", files / trust, "--roll", "1:3")
+            self.expect(shown["shows"]["dice"] == third["dice"], f"by its {trust}, the receipt shows {shown}")
 
     def directories(self):
         """Identities, journals, audit logs and backups of stopped nodes."""
@@ -399,7 +411,7 @@ class Tour(BaseTour):
         for query in ("", f"?player={made['carol']}"):
             http(other, "GET", f"/v1/tables/1/rolls/3/receipt{query}")
         metrics = http(node, "GET", "/v1/metrics")
-        self.facts["metrics"] = {
+        self.interface["metrics"] = {
             found[1]: found[2] for found in re.finditer(r"^# TYPE (\S+) (\S+)$", metrics, re.MULTILINE)
         }
         done = self.submit(eve, "transfer", to=mine, amount=1)

@@ -13,12 +13,14 @@ from networks import Network
 from product import MONITOR_PORT, WEB_PORT, Api, Events, fetch, first_json, until
 from releases import RELEASED, Release
 from tours.base import BaseTour
+from upgrade import Stored
 
 BANNED = "127.0.0.9"
 PROBES = "live", "ready", "startup"
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("club", ("anna", "emil", "fern", "gust"), "receipts/last.json")
     PARTS = (
         "files",
         "directories",
@@ -289,8 +291,8 @@ class Tour(BaseTour):
             "BITCRAPS_MAX_CONNECTIONS": "9",
             "BITCRAPS_DEBUG": "true",
         }
-        self.facts["settings by other names"] = only(shown(env=other_names), "listen", "data_dir", "links", "log")
-        self.facts["profiles"] = [
+        self.interface["settings by other names"] = only(shown(env=other_names), "listen", "data_dir", "links", "log")
+        self.interface["profiles"] = [
             shown(env={"BITCRAPS_PROFILE": profile})[name]
             for profile, name in (("server", "monitor"), ("testing", "listen"))
         ]
@@ -324,7 +326,7 @@ class Tour(BaseTour):
 
     def record_probes(self, node, when):
         for probe in PROBES:
-            self.facts[f"{probe} {when}"] = self.http(node, "GET", f"/v1/health/{probe}")["ok"]
+            self.interface[f"{probe} {when}"] = self.http(node, "GET", f"/v1/health/{probe}")["ok"]
             self.record(
                 "bitcraps health",
                 first_json(self.exit("health", probe, "--json", data=node.data, called=f"health {probe} {when}")),
@@ -457,8 +459,8 @@ class Tour(BaseTour):
                 lambda name=name: f"\nbitcraps_{name}" in (text := fetch(MONITOR_PORT, "/metrics")[1]) and text,
                 f"the metric {name}",
             )
-        self.facts["metrics"] = dict(re.findall(r"^# TYPE (\S+) (\S+)$", text, re.MULTILINE))
-        self.facts["labels"] = {
+        self.interface["metrics"] = dict(re.findall(r"^# TYPE (\S+) (\S+)$", text, re.MULTILINE))
+        self.interface["labels"] = {
             name: dict.fromkeys(re.findall(r'(\w+)="', labels), True)
             for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.MULTILINE)
         }

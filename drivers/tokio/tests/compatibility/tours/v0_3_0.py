@@ -15,6 +15,7 @@ from facts import MESSAGE_KEYS, STATUS_KEYS, only, without
 from networks import Night
 from product import until
 from tours.base import BaseTour
+from upgrade import Stored
 
 STRATEGIES = {"strategies/conditions": 202, "strategies/progressions": 332, "strategies/changes": 91}
 BUILT_IN = (
@@ -43,6 +44,7 @@ METRICS = "role", "light_clients", "subscribers", "mempool_congested", "mempool_
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("friday", ("anna",), "receipts/last.json")
     PARTS = "files", "directories", "stored_state", "exit_codes", "successor", "friday", "saturday", "simulations"
 
     def files(self):
@@ -151,7 +153,6 @@ class Tour(BaseTour):
         )
         self.json("game", "show", "--host", "anna", data=node.data, called="bitcraps game show")
         self.exit("balance", "bert", data=node.data, called="balance of an ambiguous name")
-        self.compare_openapi(node)
 
     def exit_codes(self):
         """The new commands and settings without a running node, and invalid calls."""
@@ -276,7 +277,7 @@ class Tour(BaseTour):
         self.play_on(night, stored, "cora")
         self.tools(night)
         metrics = dict(re.findall(r"^# TYPE (\S+) (\S+)$", self.http(anna, "GET", "/v1/metrics"), re.MULTILINE))
-        self.facts["metrics"] = only(metrics, *(f"bitcraps_{name}" for name in METRICS))
+        self.interface["metrics"] = only(metrics, *(f"bitcraps_{name}" for name in METRICS))
 
     def idempotency_keys(self, night):
         """Stored keys return what they returned, and pay nothing again."""

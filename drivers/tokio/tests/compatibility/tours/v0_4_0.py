@@ -14,11 +14,14 @@ from facts import MESSAGE_KEYS, STATUS_KEYS, only, without
 from networks import Night
 from product import WEB_PORT, fetch, first_json, page_request, until
 from tours.base import BaseTour
+from upgrade import Stored
 
 ANNA = "friday/anna"
 
 
 class Tour(BaseTour):
+    # Anna was restored, and has not run since.
+    NETWORK = Stored("friday", ("anna",), "receipts/friday.json", ("--accept-lost-journal",))
     PARTS = "files", "directories", "stored_state", "restores", "friday", "exported_game", "simulations"
 
     def files(self):
@@ -37,7 +40,7 @@ class Tour(BaseTour):
                 "bet_per_hand"
             ]
             self.expect(abs(bet / usual - 1) < 0.1, f"{strategy} bet about {usual:.0f} chips a hand, and bets {bet}")
-        self.facts["settings"] = {it["name"]: True for it in self.product.json("config", "show")["settings"]}
+        self.interface["settings"] = {it["name"]: True for it in self.product.json("config", "show")["settings"]}
 
     def directories(self):
         """Journals, automatic backups and earlier nights, where no node runs."""
@@ -90,7 +93,6 @@ class Tour(BaseTour):
                     seat.get("cannot_roll_cause"),
                     {closed["cause"]["code"]: True for closed in seat["closed"]},
                 ]
-                self.compare_openapi(node)
             node.stop()
 
     def restores(self):
@@ -191,7 +193,7 @@ class Tour(BaseTour):
             check["name"] for check in first_json(self.product.call("doctor", "--json", data=anna.data))["checks"]
         }
         self.expect({"addresses", "link", "game backups", "dice"} <= checks, f"doctor checks only {checks}")
-        self.facts["metrics"] = only(
+        self.interface["metrics"] = only(
             dict(re.findall(r"^# TYPE (\S+) (\S+)$", anna.request("GET", "/v1/metrics")[2], re.MULTILINE)),
             "bitcraps_remote_connections",
         )

@@ -16,6 +16,7 @@ from facts import MESSAGE_KEYS, STATUS_KEYS, only, without
 from networks import DISK, Season
 from product import TIMEOUT, Product, until
 from tours.base import SWARM, BaseTour
+from upgrade import Stored
 
 ANNA = "club/anna"
 
@@ -31,6 +32,7 @@ def results(nights):
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("club", ("anna",), "club.receipt")
     PARTS = (
         "end_break",
         "files",
@@ -118,7 +120,6 @@ class Tour(BaseTour):
             here["history"] = self.history(node, "since=%30")
             if name == "club/bert":
                 here["table"] = node.get(f"/v1/tables/{here['games'][0]['table']}")
-                self.compare_openapi(node)
             node.stop()
 
     def restores(self):
@@ -251,7 +252,7 @@ class Tour(BaseTour):
         until(lambda: table_is(True, "break"), "a break")
         self.facts["a break"] = only(night.game()["plan"]["hold"], "kind", "by")
         until(lambda: table_is(False, "break", "--end"), "the end of a break")
-        self.facts["settings by command"] = [
+        self.interface["settings by command"] = [
             without(self.json("game", *call.split(), data=host.data), "max_bots")
             for call in ("goal off", "rebuys 3", "bots 0")
         ]
@@ -261,7 +262,7 @@ class Tour(BaseTour):
             {"type": "set_bots", "count": 0},
             {"type": "show"},
         )
-        self.facts["settings by request"] = [
+        self.interface["settings by request"] = [
             without(self.http(host, "POST", "/v1/night", it, called=f"/v1/night {it['type']}"), "max_bots")
             for it in requests
         ]

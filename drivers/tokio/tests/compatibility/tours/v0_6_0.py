@@ -12,6 +12,7 @@ from facts import MESSAGE_KEYS, STATUS_KEYS, only, without
 from networks import DISK, Season
 from product import first_json, until
 from tours.base import BaseTour
+from upgrade import Stored
 
 ANNA = "league/anna"
 QUICK = "--profile lan --stand-in --clear --until 200ms --blocks 1"
@@ -33,6 +34,7 @@ def as_sets(view):
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("league", ("anna",), "1.receipt")
     PARTS = (
         "files",
         "directories",
@@ -52,7 +54,7 @@ class Tour(BaseTour):
     def cause(self, *call, data):
         """Notes the exit code and the cause of a call that is refused."""
         error = first_json(self.exit(*call, "--json", data=data, called=f"{' '.join(call)} of {data}"))["error"]
-        self.facts.setdefault("causes", {})[f"{' '.join(call)} of {data}"] = only(error, "code", "cause")
+        self.interface.setdefault("causes", {})[f"{' '.join(call)} of {data}"] = only(error, "code", "cause")
 
     def settings_of(self, *names, **more):
         return only({it["name"]: it["value"] for it in self.product.json("config", "show", **more)["settings"]}, *names)
@@ -73,7 +75,7 @@ class Tour(BaseTour):
         self.facts["settings by variables"] = self.settings_of(
             *names, env={f"BITCRAPS_{name.upper()}": value for name, value in zip(names, ("off", "off", "5s"))}
         )
-        self.facts["default settings"] = self.settings_of(*names)
+        self.interface["default settings"] = self.settings_of(*names)
 
     def directories(self):
         """Journals under rules 5, nights with latecomers and received chips, and backups, where no node runs."""
@@ -136,10 +138,9 @@ class Tour(BaseTour):
         here = self.facts["state"] = without(only(node.get("/v1/status"), *STATUS_KEYS, "private"), "snapshot")
         here["changes"] = without(node.get("/v1/changes"), *MESSAGE_KEYS, "known_rules", "called")
         here["history"] = self.history(node, "since=0")
-        self.compare_openapi(node)
         for path in "/v1/night", "/v1/tables/9", "/v1/nowhere", "/v1/accounts/nobody":
             status, _, text = node.request("GET", path)
-            self.facts[f"GET {path}"] = [status, only(json.loads(text)["error"], "code", "cause")]
+            self.interface[f"GET {path}"] = [status, only(json.loads(text)["error"], "code", "cause")]
 
     def verdicts(self):
         """The simulator's saved runs with the steps of a restore and with a failure, and a shard by itself."""
@@ -203,7 +204,7 @@ class Tour(BaseTour):
         self.facts["received"] = self.wait_for_notice(night, r"\[received\] (\d+ by [0-9a-f]{2})[0-9a-f]*")[1]
         for call in "bet pass 5", "sit", "transfer bert 99999":
             self.cause(*call.split(), data="ahead/eve")
-        self.facts["start"] = without(
+        self.interface["start"] = without(
             self.http(anna, "POST", "/v1/night", {"type": "start"}, called="/v1/night start"), "max_bots"
         )
         self.wait_for_notice(night, r"\[lobby\] everybody is in")
@@ -273,9 +274,9 @@ class Tour(BaseTour):
             f"the diagnostics of a jump are {jumps}",
         )
         metrics = node.request("GET", "/v1/metrics")[2]
-        self.facts["metrics"] = only(
+        self.interface["metrics"] = only(
             dict(re.findall(r"^# TYPE bitcraps_(\S+) (\S+)$", metrics, re.MULTILINE)), *METRICS
         )
-        self.facts["causes of stalls"] = dict.fromkeys(
+        self.interface["causes of stalls"] = dict.fromkeys(
             re.findall(r'^bitcraps_stalled\{.*cause="(\w+)"', metrics, re.MULTILINE), True
         )

@@ -16,6 +16,7 @@ from facts import MESSAGE_KEYS, STATUS_KEYS, only, without
 from networks import DISK, Season
 from product import WEB_PORT, Api, CheckError, first_json, until
 from tours.base import BaseTour
+from upgrade import Stored
 
 ANNA = "cup/anna"
 PLAYERS = "bert", "eve", "lou"
@@ -105,6 +106,7 @@ def come_out(night: Season, bets: dict[str, str]) -> dict[str, int]:
 
 
 class Tour(BaseTour):
+    NETWORK = Stored("ahead", ("anna",))
     PARTS = (
         "files",
         "directories",
@@ -131,7 +133,7 @@ class Tour(BaseTour):
     def files(self) -> None:
         """The new settings, a strategy with a win goal, and the new commands without a running node."""
         variables = {f"BITCRAPS_{name.upper()}": value for name, value in SETTINGS.items()}
-        self.facts["settings"] = {
+        self.interface["settings"] = {
             "default": self.settings_of(*SETTINGS),
             "by file": self.settings_of(*SETTINGS, env={"BITCRAPS_CONFIG": self.at("settings.toml")}),
             "by variables": self.settings_of(*SETTINGS, env=variables),
@@ -181,7 +183,6 @@ class Tour(BaseTour):
             here["headers"] = [response.status, *map(response.getheader, ("Bitcraps-Height", "Bitcraps-Block"))]
             self.expect(response.getheader("Bitcraps-Age-Ms", "").isdigit(), "a read does not give its block's age")
         self.expect(node.ready["listen"] is None, f"an isolated node listens on {node.ready['listen']}")
-        self.compare_openapi(node)
 
     def restores(self) -> None:
         """The finished tournament and the host's options return from a disk, an old directory and an export, and
@@ -247,7 +248,7 @@ class Tour(BaseTour):
         for option in ("--as", "anna"), ("--buy-in", "500"), ("--tournament", "1"):
             self.expect(option in pairwise(words), f"the advice `{advice[1]}` lacks {option}")
         request = {"type": "set_tournament", "come_outs": 4}
-        self.facts["terms"] = [
+        self.interface["terms"] = [
             without(terms, "max_bots")
             for terms in (
                 self.ask("game", "tournament", "on", data=ANNA),
@@ -289,7 +290,7 @@ class Tour(BaseTour):
             error = pay(night, "refused", made["shop"])["error"]
             return error["code"] != "busy" and error["effect"] == "none" and error
 
-        self.facts["refusal"] = only(until(confirmed_refusal, "a confirmed refusal"), "code", "effect")
+        self.interface["refusal"] = only(until(confirmed_refusal, "a confirmed refusal"), "code", "effect")
         call = "transfer", made["shop"], "4", "--idempotency-key", "paid"
         self.exit(*call, data=lou.data, called="transfer of a light node with the key of another")
         paid, due = self.fresh_balance(night, made["shop"]), sum(chips for _, chips in PAYMENTS.values())
@@ -335,7 +336,7 @@ class Tour(BaseTour):
         self.expect(scores == list(stored["scores"].values()), f"a guest sees the scores {scores}")
         # `status` leaves the night out if reading it takes two seconds.
         shown = until(lambda: self.product.json("status", data=night.at("bert")).get("night"), "the night of a status")
-        self.facts["condition"] = only(shown, "number", "table", "phase") | {
+        self.interface["condition"] = only(shown, "number", "table", "phase") | {
             "link": only(shown["link"], "places", "taken", "buy_in", "needs_approval"),
             "keys": dict.fromkeys(shown, True),
         }
