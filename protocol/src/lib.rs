@@ -97,13 +97,8 @@
 //!
 //! # Stability
 //!
-//! These rules apply to all BitCraps crates. A stable item keeps working in every later release,
-//! although it may be deprecated.
-//!
-//! * Every item that is reachable in 0.4.0 is stable, even if it is hidden or needs a feature. The
-//!   exception is the module `testing`.
-//! * A later item is stable once it is released, unless it is `#[doc(hidden)]` or needs one of the
-//!   features `simulation`, `fuzzing` and `testing`. Such items may change in any release.
+//! The manual's section on compatibility (`bitcraps manual upgrading`) covers the items that the
+//! guides show. Any other item of any BitCraps crate can change in any release.
 //!
 //! Some released variants and fields have unusual names. Searching these docs for the standard
 //! term finds them: `Checkpoint` finds [`Label::Base`](event::Label::Base), for example.

@@ -6,8 +6,7 @@
 //! * [`identity`] and [`lock`] ensure that each data directory has one key and one process that
 //!   uses it. [`secret`] protects keys in memory.
 //!
-//! Hidden items are meant only for the other BitCraps crates. Those that 0.4.0 had are
-//! [stable](bitcraps_protocol#stability) nevertheless; later ones may change in any release.
+//! Hidden items are meant only for the other BitCraps crates.
 
 #[doc(hidden)]
 pub mod access;
