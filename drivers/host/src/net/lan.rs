@@ -81,7 +81,7 @@ pub struct Found {
 /// A multicast DNS error.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot search the local network: {0}")]
-pub struct LanError(#[from] mdns_sd::Error);
+pub struct LanError(mdns_sd::Error);
 
 const LAN_ADVICE: &str = "peers can still connect with `--peers` and tickets; restart the node \
     once the network is up, or set `lan = false`";
@@ -100,7 +100,7 @@ impl Lan {
             node: status.peer.short(),
             listens_on,
         };
-        let lan = Self::start(announcement, handle);
+        let lan = Self::start(announcement, handle).map_err(LanError);
         match &lan {
             Ok(_) => handle.services().works("lan"),
             Err(error) => handle.services().fails("lan", error.to_string(), LAN_ADVICE),
@@ -109,7 +109,7 @@ impl Lan {
     }
 
     /// Announces the listen address, and reports discovered peers of the same network to the node.
-    fn start(announcement: Announcement, handle: &Handle) -> Result<Self, LanError> {
+    fn start(announcement: Announcement, handle: &Handle) -> Result<Self, mdns_sd::Error> {
         let daemon = Arc::new(ServiceDaemon::new()?);
         let announced = Tables::default();
         daemon.register(announcement.service(&announced)?)?;
@@ -222,8 +222,8 @@ fn suggest(found: &Receiver<ServiceEvent>, network: &str, own: &str, links: &Lin
 ///
 /// If no multicast socket can be created.
 pub fn look_around(span: Duration) -> Result<Vec<Found>, LanError> {
-    let daemon = ServiceDaemon::new()?;
-    let announced = daemon.browse(SERVICE)?;
+    let daemon = ServiceDaemon::new().map_err(LanError)?;
+    let announced = daemon.browse(SERVICE).map_err(LanError)?;
     let end = Instant::now() + span;
     let mut found = BTreeMap::new();
     while let Ok(event) = announced.recv_deadline(end) {
