@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
 use crate::block::Height;
-use crate::identity::NetworkId;
+use crate::identity::{Keypair, NetworkId, PeerId};
 use crate::rng::Rng;
 use crate::wire::{ArmorError, Hash, armor, encode, read_armored};
 
@@ -116,6 +116,12 @@ impl NetworkKey {
     pub fn id(&self, network: NetworkId) -> KeyId {
         let Hash(bytes) = self.derive("bitcraps 2026 network key id", network);
         KeyId(*bytes.first_chunk().expect("eight bytes of thirty-two"))
+    }
+
+    /// Returns a value with which a member's page shows its server that it has this key. Unlike the
+    /// [id](Self::id), it is never sent to a peer. The key cannot be derived from it.
+    pub fn access_token(&self) -> PeerId {
+        Keypair::from_seed(self.secret).peer()
     }
 
     /// Derives a secret for the purpose `label`.

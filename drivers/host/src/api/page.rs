@@ -61,7 +61,7 @@ pub struct HostLinkView {
     pub remote: bool,
 }
 
-/// A request that any page may make.
+/// A request of a page.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum KeyRequest {
@@ -80,40 +80,30 @@ pub(super) enum KeyRequest {
     Return { player: String, to: String, since: Option<u64>, token: Option<String> },
 }
 
+impl KeyRequest {
+    /// Whether the response can have names or results, which a private network shows only to members.
+    pub(super) const fn reveals_players(&self) -> bool {
+        match self {
+            Self::Night { .. } | Self::DiceWait {} | Self::Find { .. } => true,
+            Self::Terms { .. } | Self::Deposit { .. } | Self::Return { .. } => false,
+        }
+    }
+}
+
 /// Everything that the host link allows. The table is always the game's, and the amount its buy-in.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum HostTool {
-    Admit {
-        player: String,
-    },
-    Decline {
-        player: String,
-    },
-    Rebuy {
-        player: String,
-    },
-    Give {
-        player: String,
-    },
-    Skip {
-        player: String,
-    },
-    Remove {
-        player: String,
-    },
-    Readmit {
-        player: String,
-    },
-    Mute {
-        player: String,
-    },
-    Unmute {
-        player: String,
-    },
-    Forget {
-        player: String,
-    },
+    Admit { player: String },
+    Decline { player: String },
+    Rebuy { player: String },
+    Give { player: String },
+    Skip { player: String },
+    Remove { player: String },
+    Readmit { player: String },
+    Mute { player: String },
+    Unmute { player: String },
+    Forget { player: String },
     Pause {},
     Resume {},
     LastHand {},

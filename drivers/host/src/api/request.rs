@@ -144,6 +144,8 @@ pub enum Caller<'a> {
     Page {
         /// The browser's address, by which guesses are rate-limited.
         address: IpAddr,
+        /// The request's bearer token, which shows that the page has a private network's key.
+        token: Option<&'a str>,
         /// Called before a request that may write to disk, and can refuse it.
         admit: &'a (dyn Fn() -> Result<(), RequestError> + Sync),
     },

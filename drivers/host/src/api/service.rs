@@ -288,8 +288,8 @@ impl Service {
             (Caller::Plugin(guest), request) => {
                 self.dispatch_guest(reader, guest, request, body, context, timeout).await
             }
-            (Caller::Page { address, admit }, ApiRequest::PageKeys) => {
-                self.answer_key_request(address.into(), body, admit).await
+            (Caller::Page { address, token, admit }, ApiRequest::PageKeys) => {
+                self.answer_key_request(address.into(), token, body, admit).await
             }
             (Caller::Page { address, .. }, ApiRequest::ShortCode) => {
                 self.short_code(body, address).await

@@ -30,6 +30,9 @@ const TABLES: &str = "tables";
 /// The prefix of the properties with the names of tables, followed by the table's number.
 const TABLE: &str = "table-";
 
+/// The name that a private network announces. Releases up to 0.8.0 ignore a node without one.
+const PRIVATE_NAME: &str = "private network";
+
 /// The maximum number of announcements to remember. Further ones are ignored.
 const MAX_FOUND: usize = 64;
 /// The maximum number of addresses used from one announcement.
@@ -50,6 +53,8 @@ pub struct Lan {
 struct Announcement {
     network: String,
     name: String,
+    /// Whether the names of the network and its tables are withheld.
+    is_private: bool,
     node: String,
     listens_on: SocketAddr,
 }
@@ -97,6 +102,7 @@ impl Lan {
         let announcement = Announcement {
             network: status.network.to_string(),
             name: status.name.to_string(),
+            is_private: status.private.is_some(),
             node: status.peer.short(),
             listens_on,
         };
@@ -125,12 +131,16 @@ impl Lan {
 
 impl Announcement {
     fn service(&self, tables: &Tables) -> Result<ServiceInfo, mdns_sd::Error> {
+        let (name, named) = match self.is_private {
+            true => (PRIVATE_NAME, &[][..]),
+            false => (self.name.as_str(), &tables.named[..]),
+        };
         let mut properties = vec![
             (NETWORK.to_owned(), self.network.clone()),
-            (NAME.to_owned(), self.name.clone()),
+            (NAME.to_owned(), name.to_owned()),
             (TABLES.to_owned(), tables.open.to_string()),
         ];
-        let named = tables.named.iter();
+        let named = named.iter();
         properties.extend(named.map(|(id, name)| (format!("{TABLE}{id}"), name.clone())));
         let host = format!("{}.", host_name(&self.node));
         let (ip, port) = (self.listens_on.ip(), self.listens_on.port());
@@ -308,6 +318,7 @@ mod tests {
             let node = Announcement {
                 network: "00ff".into(),
                 name: "friends".into(),
+                is_private: false,
                 node: "abcd".into(),
                 listens_on: listens_on.parse().unwrap(),
             };
@@ -320,6 +331,24 @@ mod tests {
         assert_eq!(announced("0.0.0.0:7711"), (true, vec![]));
         assert!(matches!(addresses("0.0.0.0".parse().unwrap()), IfKind::IPv4));
         assert!(matches!(addresses("::".parse().unwrap()), IfKind::All));
+    }
+
+    #[test]
+    fn private_network_announces_no_name() {
+        let found = |is_private| {
+            let node = Announcement {
+                network: "00ff".into(),
+                name: "friends".into(),
+                is_private,
+                node: "abcd".into(),
+                listens_on: "192.0.2.1:7711".parse().unwrap(),
+            };
+            let service = node.service(&Tables { open: 1, named: vec![(1, "kitchen".into())] });
+            let Found { name, tables, .. } = read(&service.unwrap().as_resolved_service()).unwrap();
+            (name, tables.open, tables.named)
+        };
+        assert_eq!(found(false), ("friends".into(), 1, vec![(1, "kitchen".into())]));
+        assert_eq!(found(true), (PRIVATE_NAME.into(), 1, vec![]));
     }
 
     #[test]

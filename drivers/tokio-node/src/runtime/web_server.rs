@@ -53,7 +53,9 @@ impl WebServer {
         let options = WebConfig { at, url: url(trusted), is_proxied, limits };
         let links = launched.host.handle().links();
         let (routes, proxies) = (Some(service.clone()), config.trusted_proxies.value.clone());
-        let web = Web::with_service(links.clone(), &launched.genesis, options, routes, proxies);
+        let (genesis, status) = (&launched.genesis, launched.host.handle().status());
+        let is_private = status.private.is_some();
+        let web = Web::with_service(links.clone(), genesis, is_private, options, routes, proxies);
         let web = web.map_err(|source| RunError::Listen { at, source })?;
         // Use the actual port, in case port 0 was requested.
         let at = web.local_addr();

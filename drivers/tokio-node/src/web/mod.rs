@@ -69,13 +69,14 @@ impl Web {
     /// Serves the page for the node behind `handle`. Must be called within a tokio runtime with I/O and
     /// time enabled. Fails if it cannot listen.
     pub fn start(handle: &Handle, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
-        Self::serve(handle.links(), genesis, config)
+        let is_private = handle.status().private.is_some();
+        Self::with_service(handle.links(), genesis, is_private, config, None, Vec::new())
     }
 
     /// Like [`start`](Self::start), for a program that drives its own node: each open page becomes
-    /// a link in `links`.
+    /// a link in `links`. Anybody who reaches the page can read the network's name.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
-        Self::with_service(links, genesis, config, None, Vec::new())
+        Self::with_service(links, genesis, false, config, None, Vec::new())
     }
 
     /// Like [`serve`](Self::serve), with key copies and the host's tools if there is a `service`.
@@ -83,6 +84,7 @@ impl Web {
     pub(crate) fn with_service(
         links: Links,
         genesis: &Genesis,
+        is_private: bool,
         config: WebConfig,
         service: Option<Arc<Service>>,
         trusted_proxies: Vec<AddressRange>,
@@ -100,7 +102,7 @@ impl Web {
         let services = links.clone();
         let (hosts, routes) = (AllowedHosts::of(&url), service.map(Routes::new));
         let proxies = TrustedProxies::new(trusted_proxies, is_proxied);
-        let site = Site::new(links, genesis, hosts, proxies, limits, routes);
+        let site = Site::new(links, genesis, is_private, hosts, proxies, limits, routes);
         let accepting =
             accept(listener, services, total, per_source, Arc::new(site), stop.subscribe());
         tokio::spawn(until(stop.subscribe(), accepting));

@@ -54,6 +54,7 @@ pub(super) struct Site {
 #[derive(Serialize)]
 struct Network {
     network: String,
+    /// Empty if the network is private. Its members have the name from their tickets.
     name: String,
     work_bits: u8,
     /// Another address for browsers that open no WebSocket to an IP address.
@@ -65,6 +66,7 @@ impl Site {
     pub(super) fn new(
         links: Links,
         genesis: &Genesis,
+        is_private: bool,
         hosts: AllowedHosts,
         proxies: TrustedProxies,
         limits: Limits,
@@ -72,7 +74,7 @@ impl Site {
     ) -> Self {
         let network = serde_json::to_vec(&Network {
             network: genesis.network().to_string(),
-            name: genesis.name.to_string(),
+            name: if is_private { String::new() } else { genesis.name.to_string() },
             work_bits: genesis.proof_of_work_bits,
             local_name: routes.as_ref().map(Routes::local_name),
         });

@@ -1,4 +1,4 @@
-//! The page's JSON routes: key copies for everybody, the short code for the local network, and the
+//! The page's JSON routes: key copies for players, the short code for the local network, and the
 //! host's tools for the holder of a host link. They accept only `POST` requests from the page's own
 //! origin.
 
@@ -127,7 +127,8 @@ impl Routes {
                 "this host link is not valid here; get one with `bitcraps game host-link`";
             Err(RequestError::new(Code::Unauthorized, CauseCode::INVALID_TOKEN, message))
         };
-        let page = Caller::Page { address: source, admit: &|| admit(&self.guests) };
+        let token = bearer(&head.headers);
+        let page = Caller::Page { address: source, token, admit: &|| admit(&self.guests) };
         match route {
             PageRoute::ShortCode if !is_nearby => {
                 let message = "codes work only on the host's local network: ask for the link";

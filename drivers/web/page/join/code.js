@@ -80,7 +80,7 @@ export class CodeEntry {
     });
     input.value = arrival.code?.toUpperCase() ?? '';
     const button = h('button', { id: 'join-code-go', class: 'primary' }, words.go);
-    screen.describe({ lead: offer?.private ? joinText.join.privateTitle : words.lead, title });
+    screen.describe({ lead: words.lead, title: title || joinText.join.privateTitle });
     screen.error(this.#refusal);
     await new Promise((resolve) => {
       const submit = async (/** @type {Event} */ event) => {

@@ -427,7 +427,7 @@ class Entrance {
 
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */
   async #offersRecovery(name) {
-    const holders = await findHolders(name).catch(() => []);
+    const holders = await findHolders(this.node, name).catch(() => []);
     if (holders.length) await (await this.#recover()).offer(holders, { name, join: () => this.#choose('new') });
     return holders.length > 0;
   }

@@ -52,8 +52,8 @@ export function chooseHost(node, host) {
     session = new KeySession(node.condition.network, host, () => node.endpointsOf(host));
 }
 
-/** @param {object} body */
-const ask = (body) => (session ? session.request(body) : post('keys', body));
+/** @param {object} body @param {string} [token] */
+const ask = (body, token) => (session ? session.request(body) : post('keys', body, token));
 
 /** The keepers, each as the player's key and the host's. */
 const keepers = () => [ofGame.get('keepers'), keeper].join(' ').split(' ').filter(Boolean);
@@ -144,8 +144,8 @@ export async function setCopy(node, isWanted) {
   }, RETRIES);
 }
 
-/** Lists the players with this name or key who have a copy. @param {string} name @returns {Promise<Holder[]>} */
-export const findHolders = (name) => retry(() => ask({ type: 'find', name }), RETRIES);
+/** Lists the players with this name or key who have a copy. @param {PageNode} node @param {string} name @returns {Promise<Holder[]>} */
+export const findHolders = (node, name) => retry(() => ask({ type: 'find', name }, node.accessToken), RETRIES);
 
 /**
  * Asks for a player's key until the host approves.

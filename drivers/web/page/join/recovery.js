@@ -53,7 +53,7 @@ export class Recovery {
   open(name = '') {
     const [sheet, { isStandalone }] = [this.#sheet, this.node];
     const find = async (/** @type {Record<string, string>} */ { former = '' }) => {
-      const holders = await findHolders(former).catch((error) =>
+      const holders = await findHolders(this.node, former).catch((error) =>
         hasCode(error, 'unsupported') ? null : Promise.reject(error),
       );
       if (!holders)

@@ -195,7 +195,9 @@ export class NightState extends EventTarget {
         const isBehind = terms.tournament?.next_roll && !record.report && this.tournament && !this.isScored;
         if (record.night.is_open ? !isBehind : terms.closed) return;
       } catch (error) {
-        if (!hasCode(error, 'busy', 'unreachable', 'timed_out') || !this.#game.node.condition.online) return;
+        // After a key rotation, the page is unauthorized until it has the new key.
+        const isTemporary = hasCode(error, 'busy', 'unreachable', 'timed_out', 'unauthorized');
+        if (!isTemporary || !this.#game.node.condition.online) return;
       }
     }
   }

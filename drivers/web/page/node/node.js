@@ -131,8 +131,12 @@ export class PageNode extends EventTarget {
     ]);
     const core = await Core.of(module);
     const named = ticket ? core.tool({ tool: 'routes', text: ticket }) : null;
-    const server = served ?? named?.server ?? profile.earlier(network);
-    if (!server) throw new Refused('no_game', joinText.join.noGame);
+    const found = served ?? named?.server ?? profile.earlier(network);
+    if (!found) throw new Refused('no_game', joinText.join.noGame);
+    // Only a private network's tickets have its name.
+    const sources = [found, named?.server, profile.earlier(found.network)];
+    const name = sources.find((source) => source?.network === found.network && source.name)?.name ?? '';
+    const server = { ...found, name };
     profile.select(server.network, Boolean(served));
     const routes = new Routes(profile, served ? here : null);
     // The core refuses a ticket for another network than the server's.
@@ -423,12 +427,24 @@ export class PageNode extends EventTarget {
     return this.#ticket(this.#routes.forTicket());
   }
 
+  /** The token that shows a private network's node that the page has its key, as `NetworkKey::access_token` does. @returns {string | undefined} */
+  get accessToken() {
+    // The stored keys begin with their number, and then the newest: its version as a varint, and its secret.
+    const seed = /^0[1-8](?:[89a-f].)*[0-7].(.{64})/.exec(this.#keys)?.[1];
+    return seed && this.tool({ tool: 'key', seed }).peer;
+  }
+
+  /** A private network's stored keys, in hexadecimal. */
+  get #keys() {
+    return this.#newKeys ?? this.#profile.read('keys') ?? '';
+  }
+
   /** @param {object} routes */
   #ticket(routes) {
     return this.tool({
       tool: 'ticket',
       server: this.#setup.server,
-      keys: this.#newKeys ?? this.#profile.read('keys') ?? '',
+      keys: this.#keys,
       ...routes,
     });
   }
@@ -492,7 +508,7 @@ export class PageNode extends EventTarget {
 
   /** @param {string} host @param {{type: string, host?: string}} request */
   #askServer(host, request) {
-    if (!this.isStandalone) return post('keys', request);
+    if (!this.isStandalone) return post('keys', request, this.accessToken);
     if (this.#hostSession?.host !== host)
       this.#hostSession = new KeySession(this.condition.network, host, () => this.endpointsOf(host));
     return this.#hostSession.request(request);

@@ -7,7 +7,7 @@
 
 import { isSandbox } from './routes.js';
 
-/** @typedef {{network: string, name: string, work_bits: number, local_name?: string}} Network `local_name` is the node's mDNS name. */
+/** @typedef {{network: string, name: string, work_bits: number, local_name?: string}} Network A private network's node sends an empty `name`. `local_name` is the node's mDNS name. */
 
 /** The directory of `index.html`. */
 export const ROOT = new URL('../', import.meta.url);

@@ -28,7 +28,7 @@ export const causeOf = (error) => (error instanceof Refused ? error.cause : null
  *
  * @param {string} path
  * @param {object} body
- * @param {string} [secret] The secret of a host link.
+ * @param {string} [secret] The secret of a host link, or a private network's access token.
  * @returns {Promise<any>}
  */
 export async function post(path, body, secret) {

@@ -107,7 +107,7 @@ impl Service {
         body: &[u8],
         admit: impl FnOnce() -> Result<(), Failure> + Send,
     ) -> Result<Answer, Failure> {
-        Ok(self.answer_key_request(address.into(), body, || Ok(admit()?)).await?)
+        Ok(self.answer_key_request(address.into(), None, body, || Ok(admit()?)).await?)
     }
 
     /// Like [`answer_page_from`](Self::answer_page_from), with one rate limit for all senders.
@@ -118,6 +118,6 @@ impl Service {
         body: &[u8],
         admit: impl FnOnce() -> Result<(), Failure> + Send,
     ) -> Result<Answer, Failure> {
-        Ok(self.answer_key_request(Source::Other, body, || Ok(admit()?)).await?)
+        Ok(self.answer_key_request(Source::Other, None, body, || Ok(admit()?)).await?)
     }
 }

@@ -6,8 +6,10 @@ use std::time::Instant;
 use bitcraps_api::names::{Directory, visible};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
+use subtle::ConstantTimeEq as _;
 
 use super::relayed_keys::SessionSigner;
 use super::{Answer, CauseCode, Code, RequestError, Service, parse};
@@ -32,6 +34,8 @@ pub(super) struct Keys {
     started: Instant,
     /// The holders at a height, so that searches do not occupy the node's thread.
     holders: Mutex<Option<(Height, StdArc<Vec<Holder>>)>>,
+    /// A private network's access token at a height and key version, for the same reason.
+    access_token: Mutex<Option<((Height, u32), PeerId)>>,
 }
 
 /// A player who has a copy.
@@ -137,7 +141,8 @@ impl Service {
         }
         let copies = StdArc::new(Mutex::new(copies));
         let signer = SessionSigner::new(keypair, self.handle.status().network);
-        let keys = Keys { copies, signer, started: Instant::now(), holders: Mutex::default() };
+        let (holders, access_token) = Default::default();
+        let keys = Keys { copies, signer, started: Instant::now(), holders, access_token };
         // It is set once, before the first request.
         let _ = self.keys.set(keys);
     }
@@ -147,12 +152,18 @@ impl Service {
     pub(super) async fn answer_key_request(
         &self,
         source: Source,
+        token: Option<&str>,
         body: &[u8],
         admit: impl FnOnce() -> Result<(), RequestError> + Send,
     ) -> Result<Answer, RequestError> {
         let keys = self.keys()?;
         let invalid = || RequestError::invalid("a key or message is not valid hex");
-        Ok(match parse(body)? {
+        let request: KeyRequest = parse(body)?;
+        // The address of a page endpoint at a gateway comes from a ticket.
+        if request.reveals_players() && !matches!(source, Source::Relayed(_)) {
+            self.check_access(token).await?;
+        }
+        Ok(match request {
             KeyRequest::Night { host } => self.night_for_page(parse_peer(&host)?).await?,
             KeyRequest::DiceWait {} => Answer::of(&crate::api::condition(&self.handle).dice_wait),
             KeyRequest::Terms { player } => {
@@ -177,6 +188,28 @@ impl Service {
                 Answer::of(&response)
             }
         })
+    }
+
+    /// Refuses a page that lacks the newest key of a private network.
+    async fn check_access(&self, token: Option<&str>) -> Result<(), RequestError> {
+        let (keys, status) = (self.keys()?, self.handle.status());
+        let Some(private) = &status.private else { return Ok(()) };
+        let now = (status.height, private.version);
+        let cached = *lock(&keys.access_token);
+        let expected = match cached {
+            Some((at, expected)) if at == now => Some(expected),
+            Some(_) | None => {
+                let read = |node: &Node| node.network_key().map(NetworkKey::access_token);
+                ask::query(&self.handle, read).await?
+            }
+        };
+        *lock(&keys.access_token) = expected.map(|expected| (now, expected));
+        let given = token.and_then(unhex);
+        if given.zip(expected).is_some_and(|(given, expected)| given.ct_eq(&expected.0).into()) {
+            return Ok(());
+        }
+        let message = "this game is private: open the host's invitation link";
+        Err(RequestError::new(Code::Unauthorized, CauseCode::INVALID_TOKEN, message))
     }
 
     /// Counts a request against the rate limit for guesses.

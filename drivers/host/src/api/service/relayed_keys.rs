@@ -52,7 +52,7 @@ impl KeyService for Service {
         Box::pin(async move {
             let source = Source::Relayed(page);
             let admit = || self.admit_key_request(source);
-            let answer = self.answer_key_request(source, request, admit).await;
+            let answer = self.answer_key_request(source, None, request, admit).await;
             match answer.unwrap_or_else(Answer::from).body {
                 Body::Json(json) => json,
                 Body::Metrics(_) | Body::Lines(_) => unreachable!("key requests yield JSON"),
