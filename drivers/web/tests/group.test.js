@@ -68,7 +68,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
     'Craps',
     'play money',
     'can know them in advance',
-    'keeps a spare key',
+    'keeps a spare key in case you lose yours, and could use it',
   ])
     assert.ok(screen.includes(words), screen);
   await audit(page);

@@ -60,7 +60,7 @@ export const joinText = {
     startAfresh: 'Join as a new player',
     hostRolls: 'The host’s computer rolls the dice, so it can know them in advance.',
     oneTab: 'All four validators run in this tab, so this shows how the game works, not that it is fair.',
-    copy: 'The host keeps a spare key to your chips, in case you lose yours.',
+    copy: 'The host keeps a spare key in case you lose yours, and could use it to spend your chips.',
     notKept:
       'This browser cannot save your key, so closing or reloading the page signs you out. Open the link in a normal window, or save your return link from the menu after joining.',
     joining: 'Getting your chips…',
