@@ -176,7 +176,7 @@ export const words = {
       [
         'Host a game night',
         'Friends join from their phones, and each holds their own key. In a checkout of BitCraps, with Rust installed, run:',
-        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500 --tournament --fair',
+        'cargo install --locked --path drivers/tokio --features internet\nbitcraps host friday --buy-in 500 --tournament',
         'play/game-night',
       ],
       [

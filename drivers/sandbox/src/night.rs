@@ -70,7 +70,7 @@ pub(crate) struct Night {
 impl Night {
     pub(crate) fn new(rivals: Rivals) -> Self {
         let mut options = Settings::default();
-        (options.tournament, options.is_fair) = (Some(COME_OUTS), true);
+        options.tournament = Some(COME_OUTS);
         let mut director = Director::default();
         // No night has started at this time, so the options apply to the first.
         director.start(options, u64::MAX);

@@ -1,7 +1,8 @@
 //! The options of the last `host`, which advice repeats so that a game continues as it was.
 //!
 //! They travel with backups and exports, so they name no path and no secret. `--backup` is not among
-//! them: its place is remembered by itself, and may differ on another computer. No start applies them.
+//! them: its place is remembered by itself, and may differ on another computer. No start applies them,
+//! but a night that continues accepts an option that is merely repeated.
 //!
 //! The file has a line for each option: `--flag`, `--flag=value`, or `=name` for the game's name.
 
@@ -12,11 +13,13 @@ use crate::data_dir::{DataDir, DataDirError};
 pub const RULES_COPY: &str = HOST_RULES;
 
 /// The flags that are never stored, nor read from a file.
-const OMITTED: [&[&str]; 4] = [
+const OMITTED: [&[&str]; 5] = [
     // They belong to the caller.
     &["data-dir", "config", "json", "log", "log-format"],
     // They are meant for one start.
-    &["accept-lost-journal", "new-link", "new-night", "no-approve", "private", "found", "isolated"],
+    &["accept-lost-journal", "new-link", "new-night", "no-approve", "found", "isolated"],
+    // The network keeps what its first start has chosen.
+    &["private", "public"],
     // They are remembered in other files.
     &["backup", "via", "via-roots", "remove-dealers", "first-rules"],
     // No game starts with them.
@@ -69,7 +72,7 @@ impl HostOption {
             None => vec![flag],
             Some(name) if self.flag.is_empty() => vec![name],
             Some(name) if self.is_rules_copy() => vec![flag, full_path(data_dir, &name)],
-            // A tournament's length is optional, so as a word of its own it would be the game's name.
+            // A tournament's length is optional, so it is written as the help shows it.
             Some(value) if value.starts_with('-') || self.flag == "tournament" => {
                 vec![format!("{flag}={value}")]
             }
@@ -99,6 +102,26 @@ pub fn read(data_dir: &DataDir) -> Vec<HostOption> {
     let has_copy = data_dir.directory().join(RULES_COPY).is_file();
     options.retain(|option| option.is_repeatable() && (has_copy || !option.is_rules_copy()));
     options.sort_by_key(|option| !option.flag.is_empty());
+    upgrade(options)
+}
+
+/// Rewrites options stored by 0.7.0 or 0.8.0 that `host` refuses, with the meaning that they had.
+fn upgrade(mut options: Vec<HostOption>) -> Vec<HostOption> {
+    let has = |options: &[HostOption], flag| options.iter().any(|option| option.flag == flag);
+    if has(&options, "fair") && !has(&options, "tournament") {
+        options.push(HostOption::new("tournament", "8"));
+    }
+    let is_tournament = has(&options, "tournament");
+    options.retain(|option| match option.flag.as_str() {
+        "fair" => false,
+        "rolls" | "rebuys" => !is_tournament,
+        _ => true,
+    });
+    for option in options.iter_mut().filter(|option| option.flag == "expires") {
+        if let Some(seconds) = option.value.as_ref().and_then(|it| it.trim().parse::<u64>().ok()) {
+            option.value = Some(format!("{seconds}s"));
+        }
+    }
     options
 }
 
@@ -150,6 +173,21 @@ mod tests {
         assert_eq!(data_dir.read(HOST_OPTIONS).unwrap().unwrap(), "");
         data_dir.write(HOST_OPTIONS, format!("{UNSAFE}damage\n--lobby\n").as_bytes()).unwrap();
         assert_eq!(stored(&data_dir), ["--lobby"]);
+    }
+
+    #[test]
+    fn options_stored_by_0_8_0_keep_their_meaning() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        for (file, expected) in [
+            ("--fair\n--rolls=50\n--expires=12\n", "--expires 12s --tournament=8"),
+            ("--tournament=4\n--fair\n--rebuys=1\n--private\n", "--tournament=4"),
+            ("--tournament=8\n=3\n", "3 --tournament=8"),
+            ("--rolls=50\n--expires=2d\n", "--rolls 50 --expires 2d"),
+        ] {
+            data_dir.write(HOST_OPTIONS, file.as_bytes()).unwrap();
+            assert_eq!(stored(&data_dir).join(" "), expected);
+        }
     }
 
     #[test]

@@ -438,7 +438,7 @@ async function standingsOn(page) {
 }
 
 test('pages show the final standings, keep them, and go to the next night', async (t) => {
-  const night = await Night.start([], { window_ms: 0 });
+  const night = await Night.start(['--public'], { window_ms: 0 });
   t.after(() => night.close());
   const page = await visit(screens.browser, night.link, PHONE);
   t.after(() => Promise.all(screens.browser.contexts().map((context) => context.close())));

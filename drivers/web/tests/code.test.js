@@ -41,7 +41,7 @@ async function enterCode(page, code) {
 const refuses = (page, hasText) => page.locator('#join-error', { hasText }).waitFor();
 
 test('a guest types the code of a private game, bets, and returns without it', async () => {
-  const night = await host(['--private']);
+  const night = await host([]);
   const { code } = night.shortCode;
   const page = await arrive(browser, 'about:blank', PHONE);
   let sockets = 0;
@@ -101,7 +101,7 @@ test('a remote control turns the join screen into the lobby, which survives a re
 });
 
 test('short links open the join screen and the TV view, until the link is replaced', async () => {
-  const night = await host([]);
+  const night = await host(['--public']);
   const { code, qr_link: scanned } = night.shortCode;
   const page = await arrive(browser, scanned.toUpperCase(), PHONE);
   await page.locator('#join-go:enabled').waitFor();

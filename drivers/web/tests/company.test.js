@@ -31,7 +31,7 @@ let bert;
 let guest;
 
 before(async () => {
-  [browser, night] = await launchWith(Night.start());
+  [browser, night] = await launchWith(Night.start(['--public']));
   await night.command('sit', '1');
   [bert, guest] = await Promise.all([arrive(browser, night.link, SMALL), arrive(browser, night.origin, LAPTOP)]);
   await joinAs(bert, night.link, NAME);

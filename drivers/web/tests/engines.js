@@ -28,7 +28,7 @@ import { visibleWords } from './tournament.js';
 /** @typedef {{how: 'closed' | 'frozen', hasDice: boolean, needsPoint?: boolean}} Absence */
 
 const README = await readFile(new URL('../../../README.md', import.meta.url), 'utf8');
-const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? /--tournament=(\d+) --fair/.exec(README)?.[1]);
+const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? /--tournament=(\d+)/.exec(README)?.[1]);
 const ROUNDS = 3;
 const MAX_DELAY_MS = 15_000;
 const POLL_MS = 400;
@@ -356,7 +356,7 @@ async function saveAll(name) {
 before(async () => {
   assert.ok(ROUNDS * COME_OUTS > ABSENCES.length, 'a round needs at least 2 come-outs');
   // `Night.start` would replace the table's timers.
-  night = new Night(await mkdtemp(join(tmpdir(), 'bitcraps-engines-')), [`--tournament=${COME_OUTS}`, '--fair']);
+  night = new Night(await mkdtemp(join(tmpdir(), 'bitcraps-engines-')), [`--tournament=${COME_OUTS}`]);
   await night.run();
   tv = { ...(await chromiumTab(SIZES.laptop)), name: 'tv' };
   phones.push(new Phone('Cleo', 'cautious', await chromiumTab(SIZES.small)));

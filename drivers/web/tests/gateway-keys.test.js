@@ -93,8 +93,9 @@ async function succeed(game, name, isSameHost = true) {
   await mkdir(next.folder, { recursive: true });
   const { card } = await (isSameHost ? game : next).command('key', 'card');
   await game.command('network', 'successor', 'found', '--validator', card, '--out', file);
-  if (isSameHost) await game.command('network', 'successor', 'join', file, '--into', join(next.folder, 'host'));
-  else await next.command('network', 'successor', 'join', file, '--network', network);
+  const joining = ['network', 'successor', 'join', file, '--network-key', `${file}.key`];
+  if (isSameHost) await game.command(...joining, '--into', join(next.folder, 'host'));
+  else await next.command(...joining, '--network', network);
   successors.push(next);
   await next.run();
   return next;

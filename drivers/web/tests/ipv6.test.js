@@ -37,7 +37,7 @@ before(async () => {
   // The house never throws before the test does.
   const rules = join(folder, 'rules.json');
   await writeFile(rules, JSON.stringify({ window_ms: 1000, shooter_ms: 3_600_000 }));
-  host = await start(on(HOUSE, 'host', '--json', 'host', '--buy-in', '500', '--rules', rules), '"hosting"');
+  host = await start(on(HOUSE, 'host', '--json', 'host', '--public', '--buy-in', '500', '--rules', rules), '"hosting"');
   link = JSON.parse(host.line).link;
 });
 after(async () => {

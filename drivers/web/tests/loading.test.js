@@ -22,7 +22,7 @@ let hosting;
 
 /** A private game whose host keeps no spare keys. */
 const host = () =>
-  (hosting ??= Night.start(['--private']).then(async (night) => {
+  (hosting ??= Night.start().then(async (night) => {
     await night.command('game', 'key-copies', 'off');
     return night;
   }));

@@ -18,7 +18,7 @@ let browser;
 let night;
 
 before(async () => {
-  [browser, night] = await launchWith(Night.start());
+  [browser, night] = await launchWith(Night.start(['--public']));
 });
 after(async () => {
   await browser?.close();

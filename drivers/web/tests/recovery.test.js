@@ -18,7 +18,7 @@ let browser;
 let night;
 
 before(async () => {
-  [browser, night] = await launchWith(Night.start(['--private']));
+  [browser, night] = await launchWith(Night.start());
 });
 afterEach(() => closePages(browser));
 after(async () => {

@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 const JOURNEYS = {
   'journey.test.js': ['two friends open links, bet, roll, and get paid', 'a night counts down to its goal, and closes'],
   'tournament.test.js': ['a tournament goes on without a closed and a frozen phone, which return without a step'],
+  'readme.test.js': ['the README’s command gives three phones and a TV a fair tournament, and a stranger nothing'],
   'audit.test.js': ['a page checks the scores, and catches a host that edits one'],
   'sandbox-tournament.test.js': [
     'the sandbox opens on the first stake, and one tap brings a roll that phone and TV have checked',

@@ -233,10 +233,9 @@ test('in an ordinary night, a newcomer sees no closed spots, who is offline, and
   });
 });
 
-test('no player can end a fair tournament’s rest', () => {
+test('no player can end a tournament’s rest', () => {
   const resting = at(1, { hosting: { paused: true } });
-  const fair = { ...resting.terms.tournament, is_fair: true };
-  const terms = { ...resting.terms, tournament: fair, hold: { kind: 'rest' } };
+  const terms = { ...resting.terms, hold: { kind: 'rest' } };
   return screens.open({ ...resting, terms }, { size }, async (page) => {
     await page.locator('#waits', { hasText: 'Over half of the players are offline.' }).waitFor();
     await page.locator('#go[aria-disabled="true"]', { hasText: 'Paused' }).waitFor();

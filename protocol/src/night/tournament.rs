@@ -28,14 +28,10 @@ use self::roll::Turn;
 use self::rulings::{Admission, FreedSeat};
 pub use self::rulings::{Ruling, RulingKind};
 pub use self::story::{ScoreChange, Story, StoryEvent, Totals};
-use crate::craps::{Dice, Rules, Table};
+use crate::craps::{Dice, Table};
 use crate::wire::Hash;
 
 const ROUNDS: u32 = 3;
-/// The first stake is the starting score divided by this.
-const STAKE_DIVISOR: u64 = 50;
-/// Each round's stake, in halves of the first.
-const STAKE_HALVES: [u64; ROUNDS as usize] = [2, 5, 10];
 /// The number of players that are scored: as many as a game has members and guests.
 pub(super) const MAX_PLAYERS: usize = 160;
 
@@ -57,7 +53,8 @@ pub struct Tournament {
     /// The players who have entered, by key. Other nodes than the host's have only its first digits.
     pub scores: BTreeMap<String, Score>,
     /// Whether it has the fair terms: limits on the bets, a latecomer's start that ignores the other
-    /// scores, and a roll-off between equal scores.
+    /// scores, and a roll-off between equal scores. Only a tournament that began under 0.8.0 or
+    /// earlier can lack them.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub is_fair: bool,
     /// Whether the table has closed. A place then needs half of the come-outs that were played.
@@ -114,16 +111,6 @@ impl Tournament {
     pub const COME_OUTS: u32 = 8;
     /// The maximum number of come-outs in a round.
     pub const MAX_COME_OUTS: u32 = 100;
-
-    /// Returns a tournament that starts with the table's round `first_roll`. The first stake is 2 %
-    /// of `chips` or the table's minimum, and the others are 2½ and 5 times that, up to its maximum.
-    pub fn new(chips: u64, come_outs: u32, rules: &Rules, first_roll: u64) -> Self {
-        let limit = &rules.limits.line;
-        let first = (chips / STAKE_DIVISOR).max(limit.min.0).max(1);
-        let most = limit.max.0.min(limit.max_win.0);
-        let stakes = STAKE_HALVES.map(|halves| (first.saturating_mul(halves) / 2).min(most));
-        Self::on(Terms { chips, stakes, come_outs, first_roll, is_fair: false })
-    }
 
     /// Returns a tournament before its first roll.
     pub(super) const fn on(terms: Terms) -> Self {

@@ -127,7 +127,6 @@ impl Game {
         let has_phones = self.plan.guests.iter().all(|guest| guest.is_light);
         self.count_if(self.plan.validators == 1 && has_phones, "usual game");
         self.count_if(self.plan.validators > 1, "several validators");
-        self.count_if(self.plan.is_fair, "fair terms");
         (1..self.plan.validators).for_each(|index| self.network.start(index));
         for night in self.plan.nights.clone() {
             self.number += 1;

@@ -113,7 +113,7 @@ impl Host {
         match state.tables().find(|(_, entry)| entry.owner == own) {
             None => {
                 let rules = Rules { window_ms: 8_000, shooter_ms: 15_000, ..Rules::default() };
-                let rules = if plan.is_fair { fair_rules(rules, plan.buy_in) } else { rules };
+                let rules = fair_rules(rules, plan.buy_in);
                 self.submit(Operation::OpenTable { name: Text::default(), rules, bank: BANK });
             }
             Some((table, entry)) if !entry.table.is_paused() => {
@@ -137,7 +137,7 @@ impl Host {
         scene.now_ms = network.unix_ms();
         if self.began_at.is_none() {
             let mut options = Settings::default();
-            (options.tournament, options.is_fair) = (Some(plan.come_outs), plan.is_fair);
+            options.tournament = Some(plan.come_outs);
             self.director.start(options, scene.started_ms);
         }
         let began_at = *self.began_at.get_or_insert(network.now);

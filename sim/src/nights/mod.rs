@@ -41,7 +41,6 @@ pub struct GameReport {
 pub const GOALS: &[&str] = &[
     "usual game",
     "several validators",
-    "fair terms",
     "rematch",
     "host crashed",
     "host crashed before signing",

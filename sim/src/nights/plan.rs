@@ -10,7 +10,6 @@ pub(super) struct Plan {
     /// The number of validators, of which the first is the host.
     pub(super) validators: usize,
     pub(super) guests: Vec<GuestPlan>,
-    pub(super) is_fair: bool,
     pub(super) come_outs: u32,
     pub(super) buy_in: u64,
     pub(super) nights: Vec<NightPlan>,
@@ -125,7 +124,6 @@ impl Plan {
         let mut plan = Self {
             validators,
             guests: guests.collect(),
-            is_fair: one_in(rng, 2),
             come_outs: pick(rng, &[1, 2, 2, 3]),
             buy_in: pick(rng, &[100, 500, 1_000]),
             nights: Vec::new(),

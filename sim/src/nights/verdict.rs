@@ -84,8 +84,7 @@ impl Game {
         Ok(())
     }
 
-    /// Requires that the first roll is not thrown while a page reads, unless the host was away or,
-    /// without fair terms, a program could still bet.
+    /// Requires that the first roll is not thrown while a page reads, unless the host was away.
     pub(super) fn check_first_stakes(&mut self) -> Result<(), Violation> {
         let now = self.network.now;
         let is_directed = self.host.as_ref().is_some_and(|host| !host.is_blocked(now));
@@ -99,15 +98,6 @@ impl Game {
             self.network.machines[machine].is_light
                 && self.network.machines[HOST].links.contains_key(&machine)
         };
-        let has_betting_program = table.seats().iter().any(|seat| {
-            let is_theirs = |person: &&Person| person.key.0 == seat.player.0;
-            let person = self.people.iter().find(is_theirs);
-            !seat.ready && !seat.leaving && !person.is_some_and(|person| is_page(person.machine))
-        });
-        if has_betting_program && !self.plan.is_fair {
-            self.facts.readers.clear();
-            return Ok(());
-        }
         let mut readers = BTreeMap::new();
         for person in self.people.iter().filter(|person| self.competes(person)) {
             let Person { machine, key, guest, .. } = person;
@@ -132,7 +122,7 @@ impl Game {
         Ok(())
     }
 
-    /// Requires that a fair tournament throws no come-out while over half of the entrants are offline.
+    /// Requires that a tournament throws no come-out while over half of the entrants are offline.
     pub(super) fn check_pace(&mut self) -> Result<(), Violation> {
         let now = self.network.now;
         let host =
@@ -164,7 +154,7 @@ impl Game {
         // A host who ends the night wants the rest to be played.
         let is_ending = table.is_last_hand() || table.is_closing() || tournament.is_over();
         let is_blocked = self.host.as_ref().is_some_and(|host| host.is_blocked(now));
-        let is_deserted = tournament.is_fair && 2 * offline > entrants && !is_ending && !is_blocked;
+        let is_deserted = 2 * offline > entrants && !is_ending && !is_blocked;
         self.facts.linked_at.extend(linked.into_iter().map(|key| (key, now)));
         self.facts.come_out = is_open.then_some(round);
         self.facts.deserted_at = is_deserted.then(|| self.facts.deserted_at.unwrap_or(now));
@@ -348,11 +338,10 @@ impl Game {
     /// fails if that does not match the facts.
     fn oracle_night(&self, record: &Record) -> Result<Night, String> {
         let (plan, facts, terms) = (&self.plan, &self.facts, record.terms);
-        let stakes =
-            if plan.is_fair { terms.stakes } else { [2, 5, 10].map(|own| plan.buy_in * own / 100) };
+        let stakes = [2, 5, 10].map(|percent| plan.buy_in * percent / 100);
         let first_roll = if facts.may_be_lost { terms.first_roll } else { 1 };
         let signed = (terms.chips, terms.stakes, terms.come_outs, terms.is_fair, terms.first_roll);
-        if signed != (plan.buy_in, stakes, plan.come_outs, plan.is_fair, first_roll)
+        if signed != (plan.buy_in, stakes, plan.come_outs, true, first_roll)
             || record.stage != Stage::Ended
         {
             return Err(format!("the record is {:?} on {terms:?}", record.stage));
@@ -361,7 +350,6 @@ impl Game {
             buy_in: plan.buy_in as i64,
             stakes: stakes.map(|stake| stake as i64),
             come_outs: plan.come_outs,
-            is_fair: plan.is_fair,
             first_roll,
             banned: facts.banned.clone(),
             ..Night::default()
@@ -425,7 +413,7 @@ impl Game {
                 rows.iter().find(|row| row.key == key.to_string()).and_then(|row| row.place);
             let is_right = match (place, night.places(results, *key)) {
                 (Some(place), Some((best, worst))) => {
-                    (best..=worst).contains(&place) && (taken.insert(place) || !self.plan.is_fair)
+                    (best..=worst).contains(&place) && taken.insert(place)
                 }
                 (place, expected) => place.is_none() && expected.is_none(),
             };

@@ -12,7 +12,6 @@ pub(crate) struct Night {
     pub(crate) buy_in: i64,
     pub(crate) stakes: [i64; 3],
     pub(crate) come_outs: u32,
-    pub(crate) is_fair: bool,
     /// The table's round of the first roll.
     pub(crate) first_roll: u64,
     /// The line bets that were returned with a seat, by round and player.
@@ -77,7 +76,7 @@ impl Night {
         let own = contenders.get(&player)?.score;
         let ahead = contenders.values().filter(|other| other.score > own).count() as u64;
         let level = contenders.values().filter(|other| other.score == own).count() as u64;
-        Some((ahead + 1, ahead + if self.is_fair { level } else { 1 }))
+        Some((ahead + 1, ahead + level))
     }
 
     /// Applies the admissions of the next round.
@@ -141,11 +140,7 @@ impl Night {
             return;
         }
         let missed = (0..skipped).map(|come_out| self.stake(come_out)).sum();
-        let last_place = results.players.values().map(|other| other.score).min();
-        let score = match last_place {
-            Some(last_place) if !self.is_fair => last_place.min(self.buy_in - missed),
-            Some(_) | None => self.buy_in - missed,
-        };
+        let score = self.buy_in - missed;
         results.applied.extend((skipped > 0).then_some("latecomer entered"));
         results.players.insert(player, Entrant { score, missed, skipped });
     }

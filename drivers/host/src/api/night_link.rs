@@ -63,17 +63,12 @@ pub enum NightRequest {
         equal_chips: bool,
     },
     /// Chooses whether the night is a tournament, before its first roll. Once the table has closed,
-    /// it applies to the next night.
+    /// it applies to the next night. A tournament's table has limits, so the choice can replace the
+    /// night with a new one, at another table.
     SetTournament {
         /// The number of come-outs in each of the three rounds, usually 8 and at most 100; `None`
         /// for an ordinary night.
         come_outs: Option<u32>,
-    },
-    /// Like `set_tournament`, with the fair terms. They need a table with limits, so a night that
-    /// has had no roll is replaced by a new one.
-    SetFairTournament {
-        /// The number of come-outs in each of the three rounds, usually 8 and at most 100.
-        come_outs: u32,
     },
 }
 
@@ -95,7 +90,7 @@ pub struct NightSettings {
     pub in_lobby: bool,
     /// The number of come-outs in each round of a tournament; `None` for an ordinary night.
     pub tournament: Option<u32>,
-    /// Whether that tournament has the fair terms.
+    /// Whether that tournament has the fair terms, as all do that began under 0.9.0 or later.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_fair: bool,
 }

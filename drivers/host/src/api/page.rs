@@ -109,35 +109,15 @@ pub(super) enum HostTool {
     LastHand {},
     CancelLastHand {},
     Revoke {},
-    Renew {
-        new_link: bool,
-    },
-    ReturnKey {
-        player: String,
-        code: String,
-    },
-    SetGoal {
-        rolls: Option<u32>,
-    },
-    SetRebuys {
-        limit: Option<u32>,
-    },
-    SetBots {
-        count: u8,
-    },
-    SetTournament {
-        come_outs: Option<u32>,
-    },
-    /// Chooses a tournament with the fair terms.
-    SetFairTournament {
-        come_outs: u32,
-    },
+    Renew { new_link: bool },
+    ReturnKey { player: String, code: String },
+    SetGoal { rolls: Option<u32> },
+    SetRebuys { limit: Option<u32> },
+    SetBots { count: u8 },
+    SetTournament { come_outs: Option<u32> },
     PlayAgain {},
     Start {},
-    Rematch {
-        lobby: bool,
-        equal_chips: bool,
-    },
+    Rematch { lobby: bool, equal_chips: bool },
     TakeName {},
 }
 
@@ -203,9 +183,6 @@ impl HostTool {
             Self::SetRebuys { limit } => Some(NightRequest::SetRebuys { limit }),
             Self::SetBots { count } => Some(NightRequest::SetBots { count }),
             Self::SetTournament { come_outs } => Some(NightRequest::SetTournament { come_outs }),
-            Self::SetFairTournament { come_outs } => {
-                Some(NightRequest::SetFairTournament { come_outs })
-            }
             Self::PlayAgain {} => Some(NightRequest::PlayAgain {}),
             Self::Start {} => Some(NightRequest::Start {}),
             Self::Rematch { lobby, equal_chips } => {

@@ -146,7 +146,7 @@ impl fmt::Display for Purpose {
             Self::RejoinAsGuest => "If it played in another's game",
             Self::BeginNewGame => "Otherwise, begin a new game with",
             Self::BeginNewGameWithOptions => {
-                "Otherwise, begin a new game, adding options such as --private"
+                "Otherwise, begin a new game, adding options such as --public"
             }
             Self::Continue => "Continue with",
             Self::ContinueIfPublic => "If the game was public, continue with",

@@ -55,8 +55,12 @@ fn invalid_rules(named: Option<&Path>, bad: &BadField) -> Usage {
 
 /// Returns the named rules, overridden by the other options.
 pub(crate) fn house_rules(options: &HouseOptions) -> anyhow::Result<Rules> {
+    overridden(house(options.rules.as_deref())?, options)
+}
+
+/// Returns the rules of `house`, overridden by the options other than `--rules`.
+pub(crate) fn overridden(mut house: House, options: &HouseOptions) -> anyhow::Result<Rules> {
     let HouseOptions { min, max, odds, betting_time, rules } = options;
-    let mut house = house(rules.as_deref())?;
     if min.is_some() || max.is_some() {
         house.set_limits(*min, *max);
     }

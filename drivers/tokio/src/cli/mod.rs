@@ -150,9 +150,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         backup::warn_of_target(&config, arguments.target.as_deref());
     }
     if let Command::Host(arguments) = &cli.command {
-        if let Some(warning) = arguments.length_warning() {
-            aside(&warning);
-        }
+        host::check_options(&config, arguments)?;
         host::check_first_rules(&config)?;
     }
     config.remember_flags()?;

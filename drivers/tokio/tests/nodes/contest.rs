@@ -6,6 +6,7 @@ use std::path::Path;
 
 use bitcraps_host::api::night::{BREAK, BREAKS_OFF, HoldKind, STOPPED};
 use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_tokio::data_dir::DataDir;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 
@@ -277,7 +278,9 @@ async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch
     tool(json!({"type": "last_hand"})).await;
     tool(json!({"type": "play_again"})).await;
     seats(&host, 2, 1).await;
-    let night = post(web, "/keys", "", json!({"type": "night", "host": own})).await;
+    let keys = DataDir::new(&host.home).keys().unwrap().keys;
+    let token = keys[0].access_token().to_string();
+    let night = post(web, "/keys", &token, json!({"type": "night", "host": own})).await;
     assert_eq!(night["goal"], json!({"rolls": 20, "last_round": 20}));
     assert_eq!(night["bots"][0], host.client.table(2).await.unwrap().seats[0].player);
     tool(json!({"type": "set_bots", "count": 0})).await;

@@ -289,7 +289,7 @@ fn borrowed(words: &[String]) -> Vec<&str> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn first_night_survives_every_power_cut() {
-    let mut computer = Computer::new(NO_PAGE, &["--private", "--api", &free_place()]);
+    let mut computer = Computer::new(NO_PAGE, &["--api", &free_place()]);
     let host = computer.host().await;
     computer.pay().await;
     computer.run("host", &["invite", "--chips", "5"], &["invitations", "api.token"]).await;
@@ -334,7 +334,7 @@ async fn validator_change_survives_every_power_cut() {
 
 /// Plays a night, and moves the data directory to `old`.
 async fn lost_game() -> Computer {
-    let mut computer = Computer::new(NO_PAGE, &["--private"]);
+    let mut computer = Computer::new(NO_PAGE, &[]);
     let host = computer.host().await;
     computer.pay().await;
     computer.stop([host]).await;
@@ -379,8 +379,7 @@ async fn import_survives_every_power_cut() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn files_of_every_row_are_whole_and_durable() {
-    let mut computer =
-        Computer::new(&free_place(), &["--private", "--bots", "1", "--api", &free_place()]);
+    let mut computer = Computer::new(&free_place(), &["--bots", "1", "--api", &free_place()]);
     let host = computer.host().await;
     let invite = ["invite", "--chips", "5", "--idempotency-key", "first"];
     let ticket = computer.run("host", &invite, &["invitations", "api.token"]).await;

@@ -1,4 +1,4 @@
-//! The fair terms with real processes: their table and their link. Their scores have unit tests.
+//! A tournament's table and link, with real processes. Its scores have unit tests.
 
 use bitcraps_host::api::{GameView, NightRequest};
 
@@ -30,12 +30,13 @@ async fn quit(mut host: Terminal) {
 async fn bets_are_limited_and_new_keys_need_approval_until_the_close() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
-    let host =
-        start(directory, &arguments(directory, 600_000, &free_place(), "--tournament=1 --fair"));
+    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--tournament=1"));
     let (link, own) = (host.link().await, host.key().await);
     let anna = Terminal::join(directory, "anna", &link, &["--light"]);
     anna.prints("your name is").await;
     anna.runs(&["sit", "1"]).await;
+    let refusal = fails(&host.home, &["invite", "--group", "--chips", "900"]).await;
+    assert!(refusal.contains("everybody starts with 500"), "{refusal}");
     host.runs(&["game", "start"]).await;
     let stakes = game_when(&host, &own, needs_approval).await.tournament().unwrap().stakes;
     anna.catches_up_with(&host).await;
@@ -63,23 +64,21 @@ async fn limits_come_and_go_with_the_choice_of_terms() {
         host.prints("Type help").await;
         host
     };
-    let host = run("--tournament").await;
-    assert_eq!(night(&host).await, (1, Some(false), true));
-    host.client.change_night(NightRequest::SetFairTournament { come_outs: 2 }).await.unwrap();
+    let host = run("").await;
+    assert_eq!(night(&host).await, (1, None, true));
+    host.client.change_night(NightRequest::SetTournament { come_outs: Some(2) }).await.unwrap();
     assert_eq!(night(&host).await, (2, Some(true), false));
     host.client.change_night(NightRequest::SetTournament { come_outs: None }).await.unwrap();
     assert_eq!(night(&host).await, (3, None, true));
     quit(host).await;
 
     for (options, expected) in [
-        ("--fair", (4, Some(true), false)),
-        ("--fair", (4, Some(true), false)),
+        ("--tournament", (4, Some(true), false)),
+        ("--tournament 3", (4, Some(true), false)),
         ("--new-night", (5, None, true)),
     ] {
         let host = run(options).await;
         assert_eq!(night(&host).await, expected, "{options}");
-        let output = host.take_output();
-        assert!(!output.contains("house rules differ") && !output.contains("earlier terms"));
         quit(host).await;
     }
 }

@@ -127,6 +127,6 @@ async fn command_says_that_it_has_replayed() {
             assert_eq!(notes.contains("an earlier request"), is_replay, "{line}: {notes}");
         }
     }
-    let notes = text(&run(home, &["invite", "--idempotency-key", "a"]).await.stderr);
-    assert!(notes.contains("--idempotency-key is ignored"), "{notes}");
+    let refused = run(home, &["invite", "--idempotency-key", "a"]).await;
+    assert_eq!(refused.status.code(), Some(2), "{refused:?}");
 }

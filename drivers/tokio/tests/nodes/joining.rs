@@ -37,7 +37,7 @@ async fn guest_joins_with_a_genesis_file_and_both_offers_follow_the_link() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     let listen = free_place();
-    let arguments = ["host", "--private", "--listen", &listen, "--web", &free_place()];
+    let arguments = ["host", "--listen", &listen, "--web", &free_place()];
     let mut host = Terminal::start(directory, "host", &arguments);
     let link = host.link().await;
     host.process.kill().await.unwrap();

@@ -99,7 +99,7 @@ fn attached(home: &Path) -> BTreeMap<String, Vec<u8>> {
 /// Plays the start of a private night, with a bot, a guest's full node and a light node.
 async fn play(directory: &Path, disk: &str) {
     let [listen, web, api] = [(); 3].map(|()| free_place());
-    let mut hosting = vec!["host", "--private", "--no-qr", "--bots", "1", "--backup", disk];
+    let mut hosting = vec!["host", "--no-qr", "--bots", "1", "--backup", disk];
     hosting.extend(["--listen", &listen, "--web", &web, "--api", &api, "--remove-dealers", "off"]);
     let host = Terminal::start(directory, "host", &hosting);
     let link = host.link().await;

@@ -196,7 +196,7 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     std::fs::write(&rules, r#"{"window_ms": 0, "shooter_ms": 3000}"#).unwrap();
     let (listen, web, buy_in) = (free_place(), free_place(), BUY_IN.to_string());
     let mut arguments = vec!["host", "friday", "--as", "hanna", "--buy-in", &buy_in, "--no-qr"];
-    arguments.extend(["--players", "5", "--private", "--rules", rules.to_str().unwrap()]);
+    arguments.extend(["--players", "5", "--rules", rules.to_str().unwrap()]);
     arguments.extend(["--listen", &listen, "--web", &web]);
 
     let mut host = Terminal::start(directory, "hanna", &arguments);

@@ -60,7 +60,7 @@ async fn game_survives_a_deleted_journal_and_a_move() {
     fs::write(&rules, r#"{"window_ms": 0, "shooter_ms": 3000}"#).unwrap();
     let listen = free_place();
     let web = free_place();
-    let mut hosting = vec!["host", "--private", "--no-qr", "--listen", &listen, "--web", &web];
+    let mut hosting = vec!["host", "--no-qr", "--listen", &listen, "--web", &web];
     hosting.extend(["--rules", rules.to_str().unwrap()]);
     let old = directory.join("old");
     let mut expected = Vec::new();
@@ -193,7 +193,7 @@ fn said_by(home: &Path, arguments: &[&str]) -> String {
 async fn private_game_returns_from_its_second_disk() {
     let laptop = Laptop::new();
     let Laptop { home, second, .. } = &laptop;
-    let mut host = laptop.host(&["--private", "--backup", second]);
+    let mut host = laptop.host(&["--backup", second]);
     let note = [host.prints("After a loss").await, host.prints("Then restore").await];
     let link = host.link().await;
     let friend = Terminal::join(laptop.temporary.path(), "anna", &link, &[]);
@@ -236,7 +236,7 @@ async fn private_game_returns_from_its_second_disk() {
 async fn every_command_gives_an_old_copy_the_same_next_step() {
     let laptop = Laptop::new();
     let Laptop { home, second, .. } = &laptop;
-    let host = laptop.host(&["--private", "--backup", second]);
+    let host = laptop.host(&["--backup", second]);
     host.link().await;
     terminate(host).await;
     let copy = home.with_extension("copy");

@@ -244,7 +244,7 @@ async fn restore_from_a_friend_who_then_leaves_has_the_scores_of_earlier_nights(
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn bot_plays_the_fair_terms_that_the_console_has_chosen() {
+async fn bot_plays_the_tournament_that_the_console_has_chosen() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
     let arguments = arguments(directory, 600_000, &free_place(), "--lobby --bots 1");
@@ -252,8 +252,8 @@ async fn bot_plays_the_fair_terms_that_the_console_has_chosen() {
     let (link, own) = (host.link().await, host.key().await);
     let anna = Terminal::join(directory, "anna", &link, &["--light"]);
     anna.prints("your name is").await;
-    host.types("tournament 1 --fair").await;
-    host.prints("is a tournament with the fair terms: three rounds of 1 come-out").await;
+    host.types("tournament 1").await;
+    host.prints("is a tournament: three rounds of 1 come-out").await;
     host.prints("a roll-off breaks a tie").await;
     let table = game_when(&anna, &own, |game| game.night == 2).await.table;
     // Bots play only with a person who is not away. Anna bets nothing, and leaves them the dice.

@@ -65,7 +65,7 @@ async fn redeem(web: &str, device: u8, code: &str) -> Result<Value, String> {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn code_yields_the_ticket_only_while_the_invitation_is_valid() {
     let directory = tempfile::tempdir().unwrap();
-    let host = Host::start(directory.path(), &["--private"]).await;
+    let host = Host::start(directory.path(), &[]).await;
     let (web, ticket, terminal) = (&host.web, &host.announced["ticket"], &host.terminal);
     let codes = [host.announced("code"), host.announced("qr_link")];
     let redeem_both = async || [redeem(web, 1, codes[0]).await, redeem(web, 1, codes[1]).await];

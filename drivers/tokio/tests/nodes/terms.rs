@@ -32,6 +32,8 @@ struct Hosting {
     directory: TempDir,
     listen: String,
     web: String,
+    /// The terms that the latest start has named.
+    named: GroupRenewal,
 }
 
 impl Hosting {
@@ -40,7 +42,7 @@ impl Hosting {
         let listen = free_place();
         let web = free_place();
         let terminal = run_host(directory.path(), &listen, &web, flags).await;
-        Self { terminal, directory, listen, web }
+        Self { terminal, directory, listen, web, named: GroupRenewal::default() }
     }
 
     async fn stop(&mut self) {
@@ -206,14 +208,28 @@ async fn take(host: &mut Hosting, step: Step) -> GroupRenewal {
         Step::PageLastHand if is_open => host.taps(json!({"type": "last_hand"})).await,
         Step::ConsoleRevoke | Step::PageRevoke | Step::PageLastHand => {}
         Step::Restart { mut named, new_night } => {
+            let is_new = new_night || !is_open;
+            // A night that continues refuses these.
+            if !is_new {
+                named.buy_in = None;
+                if link.revoked && !named.new_link {
+                    (named.places, named.expires_in_seconds) = (None, None);
+                }
+            }
             let night = if new_night { "--new-night" } else { "" };
             host.restart(&format!("{} {night}", flags(&named, "--buy-in"))).await;
-            let is_new = new_night || !is_open;
+            let last = std::mem::replace(&mut host.named, named.clone());
             let after = host.game().await;
             assert_eq!(after.night, before.night + u32::from(is_new));
             if !is_new && !named.new_link {
                 assert_eq!(after.invitation.unwrap().revoked, link.revoked);
-                (named.buy_in, named.places, named.expires_in_seconds) = (None, None, None);
+                let is_repeated = named.places.is_none_or(|places| Some(places) == last.places)
+                    && named
+                        .expires_in_seconds
+                        .is_none_or(|it| Some(it) == last.expires_in_seconds);
+                if is_repeated {
+                    (named.places, named.expires_in_seconds) = (None, None);
+                }
             }
             return named;
         }
@@ -315,10 +331,36 @@ async fn a_table_with_other_rules_keeps_the_old_ones_bans() {
 #[tokio::test]
 async fn refused_terms_create_no_network() {
     let home = tempfile::tempdir().unwrap();
-    let mut arguments = vec!["host", "--buy-in", "100", "--min", "500"];
-    arguments.extend(["--listen", "off", "--web", "off", "--lan", "off"]);
-    assert!(fails(home.path(), &arguments).await.contains("below the minimum bet of 500"));
-    assert!(!DataDir::new(home.path()).has_genesis());
+    for (options, advice) in [
+        ("--buy-in 100 --min 500", "below the minimum bet of 500"),
+        ("--tournament --odds 10x", "omit --odds"),
+        ("--approve off", "takes no value"),
+        ("--open", "needs the web page"),
+        ("--bots 1", "listen"),
+    ] {
+        let line = format!("host {options} --listen off --web off --lan off");
+        let refusal = fails(home.path(), &Vec::from_iter(line.split(' '))).await;
+        assert!(refusal.contains(advice), "{options}: {refusal}");
+        assert!(!DataDir::new(home.path()).has_genesis());
+    }
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn game_is_private_unless_its_first_start_says_otherwise() {
+    for (options, is_private, other) in [("", true, "--public"), ("--public", false, "--private")] {
+        let mut host = Hosting::start(options).await;
+        host.quit().await;
+        let arguments = ["host", other, "--listen", "off", "--web", "off", "--lan", "off"];
+        assert!(fails(&host.terminal.home, &arguments).await.contains("another --data-dir"));
+        host.resume("").await;
+        assert_eq!(host.terminal.client.status().await.unwrap().private.is_some(), is_private);
+        if !is_private {
+            host.terminal.prints("this game is public").await;
+            let refusal = fails(&host.terminal.home, &["invite", "--relay"]).await;
+            assert!(refusal.contains("this one is public"), "{refusal}");
+        }
+    }
 }
 
 #[tokio::test]
@@ -357,9 +399,16 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     host.runs("game pause").await;
     assert!(!host.terminal.client.table(1).await.unwrap().bets.is_empty());
 
-    host.restart("--betting-time 7").await;
-    host.terminal.prints("the table keeps its rules").await;
-    assert_eq!(host.game().await.night, 1);
+    host.stop().await;
+    let line = "host --betting-time 7 --approve --listen off --web off --lan off";
+    let refusal = fails(&host.terminal.home, &Vec::from_iter(line.split(' '))).await;
+    assert!(refusal.contains("keeps its house rules"), "{refusal}");
+    host.resume("--players 20").await;
+    let GameView { night, invitation, .. } = host.game().await;
+    assert_eq!(
+        (night, invitation.map(|it| (it.places, it.needs_approval))),
+        (1, Some((20, false)))
+    );
 
     host.restart("--new-night").await;
     host.terminal.prints("standings --night 1").await;
@@ -425,20 +474,19 @@ fn advised(line: &str) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn printed_command_brings_back_the_last_nights_rules() {
+async fn house_rules_outlast_their_table_and_a_tournament() {
     let mut host = Hosting::start("--rules crapless --min 5").await;
     let rules =
         async |host: &Hosting| json(&host.terminal.home, &["table", "show"]).await["rules"].clone();
     let before = rules(&host).await;
     host.runs("game last-hand").await;
     host.terminal.prints("table has closed").await;
-    host.restart("--bots 1 --lobby").await;
-    host.wait_for_player().await;
+    host.restart("--tournament").await;
     assert_ne!(rules(&host).await, before);
-    let options = advised(&host.terminal.prints("To bring them back").await);
-    host.quit().await;
-    host.resume_exactly(&options).await;
+    host.restart("--new-night").await;
     assert_eq!(rules(&host).await, before);
+    let refusal = fails(&host.terminal.home, &["invite", "--group", "--chips", "4"]).await;
+    assert!(refusal.contains("below the minimum bet of 5"), "{refusal}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

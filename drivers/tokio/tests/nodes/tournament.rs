@@ -82,10 +82,9 @@ async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
 async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_crash() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
-    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1 --rolls 1");
+    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1");
     let mut host = start(directory, &arguments);
     let (link, own) = (host.link().await, host.key().await);
-    host.prints("ignores --rolls").await;
     let names = ["gone", "anna", "idle"];
     let [mut gone, anna, mut idle] =
         names.map(|name| Terminal::join(directory, name, &link, &["--light"]));
@@ -102,6 +101,8 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     anna.catches_up_with(&host).await;
     play_come_out(&anna, 10).await;
     idle.process.kill().await.unwrap();
+    host.prints("play rests: over half of the players are offline").await;
+    host.runs(&["game", "resume"]).await;
     host.prints("over half of the players are offline, and miss their stakes").await;
     until("only Anna is seated", async || {
         (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
@@ -136,10 +137,10 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn only_the_host_lets_one_guest_of_three_play_on_in_a_fair_tournament() {
+async fn only_the_host_lets_one_guest_of_three_play_on() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
-    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--fair"));
+    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--tournament"));
     let (link, own) = (host.link().await, host.key().await);
     let [anna, mut ben, mut cleo] =
         ["anna", "ben", "cleo"].map(|name| Terminal::join(directory, name, &link, &["--light"]));

@@ -55,10 +55,7 @@ export const rematch = (isEqual) => ({ type: 'rematch', lobby: true, equal_chips
 export const SHORT_ROUND = 4;
 
 /** The tool that chooses a tournament. @param {number | null} comeOuts `null` for an ordinary night. */
-export const setTournament = (comeOuts = SHORT_ROUND, isFair = true) => ({
-  type: isFair && comeOuts ? 'set_fair_tournament' : 'set_tournament',
-  come_outs: comeOuts,
-});
+export const setTournament = (comeOuts = SHORT_ROUND) => ({ type: 'set_tournament', come_outs: comeOuts });
 
 /** Fires `change`. */
 class HostLink extends EventTarget {

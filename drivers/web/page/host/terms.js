@@ -57,9 +57,9 @@ export class TermsTools {
     const toggle = () => use(setTournament(this.#settings.tournament ? null : Number(this.#length.value)), words.saved);
     this.#switch = action(alerts, '', toggle, { id: 'tournament-switch' });
     this.#length.addEventListener('change', () => {
-      const { tournament, is_fair: isFair = false } = this.#settings;
+      const { tournament } = this.#settings;
       if (!tournament) return;
-      use(setTournament(Number(this.#length.value), isFair), words.saved).catch((error) => {
+      use(setTournament(Number(this.#length.value)), words.saved).catch((error) => {
         this.#length.value = String(tournament);
         alerts.error(sentence(error));
       });
@@ -90,7 +90,7 @@ export class TermsTools {
     this.#lengthField.hidden = this.#switch.hidden;
     this.#drawLengths(night.tournament ?? SHORT_ROUND);
     this.#about.hidden = this.#switch.hidden && !night.tournament;
-    // `host --tournament` has chosen the terms without limits.
+    // A tournament stored by 0.8.0 can lack the fair terms.
     tell(this.#about, night.tournament && !night.is_fair ? words.tournament : `${words.tournament} ${words.fair}`);
     tell(this.#switch, night.tournament ? words.toOrdinary : words.toTournament);
     tell(this.#title, game?.is_open ? words.title : words.next);

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Breaks, which players ask for, and rests, which start when everybody is away or, in a fair tournament, when over half
+ * Breaks, which players ask for, and rests, which start when everybody is away or, in a tournament, when over half
  * of the players are offline. The host's program pauses the table for both, and takes the players' requests from the chat.
  *
  * @module
@@ -28,7 +28,7 @@ let announced = '';
 export function holdStatusOf({ night: { hold, tournament }, node, seat, isBroke }, isTv = false) {
   if (!hold) return null;
   // No player can end this rest.
-  if (tournament?.is_fair && hold.kind === 'rest') return { sentence: text.forOffline, button: 'held' };
+  if (tournament && hold.kind === 'rest') return { sentence: text.forOffline, button: 'held' };
   const asker = hold.kind === 'break' && hold.by ? node.company.person(hold.by) : null;
   const pattern = asker ? (asker.isYou && !isTv ? text.askedByYou : text.askedBy) : text.status[hold.kind];
   const until = hold.until_ms ? say(text.until, { time: clock(hold.until_ms) }) : '';

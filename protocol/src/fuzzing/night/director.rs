@@ -62,7 +62,7 @@ pub fn director(bytes: &[u8]) {
 impl Game {
     fn new(choices: &mut Choices<'_>) -> Self {
         let tournament = Some(1 + choices.below(2) as u32);
-        let options = Settings { tournament, is_fair: choices.rarely(2), ..Settings::default() };
+        let options = Settings { tournament, ..Settings::default() };
         let member = Member { is_player: true, takes_part: true, chips: 500, ..Member::default() };
         let members = (1..3).map(|index| (keypair(index).peer().to_string(), member)).collect();
         let scene = Scene { buy_in: 500, members, ..Scene::default() };
@@ -223,8 +223,7 @@ fn choose_input(key: String, choices: &mut Choices<'_>) -> Input {
     let number = choices.pick(&[Some(1), Some(2), None, Some(0), Some(u32::MAX)]);
     match choices.below(12) {
         0 => Input::StartChosen,
-        1 => Input::TournamentChosen(number),
-        2 => Input::FairTournamentChosen(number.unwrap_or(3)),
+        1 | 2 => Input::TournamentChosen(number),
         3 => Input::GoalChosen(number),
         4 => Input::RebuysChosen(number),
         5 => Input::BreakRequested(key),

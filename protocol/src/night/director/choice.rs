@@ -23,12 +23,12 @@ impl Director {
                 }
             }
             Input::PlayRequested(player) => {
-                let is_fair = self.is_fair();
+                let is_tournament = self.tournament().is_some();
                 let tonight = &mut self.tonight;
                 if let Some(hold) = &tonight.hold
                     && table.is_some_and(|table| table.seated(&player).is_some())
-                    // One guest must not play a fair tournament while the others are offline.
-                    && (hold.kind == HoldKind::Break || !is_fair)
+                    // One guest must not play a tournament while the others are offline.
+                    && (hold.kind == HoldKind::Break || !is_tournament)
                 {
                     tonight.is_hold_over = true;
                     if hold.kind == HoldKind::Rest {
@@ -50,16 +50,11 @@ impl Director {
                 self.tonight.first_stakes.yield_pause(scene.now_ms);
             }
             Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
-                if table.is_some() && self.tournament().is_some() =>
+                if self.is_tournament_chosen(table) =>
             {
                 return Err(ChoiceError::InTournament);
             }
-            Input::TournamentChosen(come_outs) => {
-                self.choose_tournament(table, come_outs, false)?
-            }
-            Input::FairTournamentChosen(come_outs) => {
-                self.choose_tournament(table, Some(come_outs), true)?;
-            }
+            Input::TournamentChosen(come_outs) => self.choose_tournament(table, come_outs)?,
             Input::ApprovalChosen => self.approval.leave_to_host(),
             Input::GoalChosen(rolls) => {
                 check("the goal", rolls, 1, MAX_ROLLS)?;
@@ -95,22 +90,23 @@ impl Director {
         &mut self,
         table: Option<&Table>,
         come_outs: Option<u32>,
-        is_fair: bool,
     ) -> Result<(), ChoiceError> {
         check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
         // The first roll fixes the kind of night, but repeating the same choice is no error.
         let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
-        if table.is_some_and(has_begun) && !self.has_tournament(come_outs, is_fair) {
+        if table.is_some_and(has_begun) && self.come_outs() != come_outs {
             return Err(ChoiceError::NightHasBegun);
         }
-        (self.settings.tournament, self.settings.is_fair) = (come_outs, is_fair);
+        self.settings.tournament = come_outs;
         Ok(())
     }
 
-    /// Whether the night is a tournament of this kind or, without `come_outs`, an ordinary one.
-    pub(super) fn has_tournament(&self, come_outs: Option<u32>, is_fair: bool) -> bool {
-        self.tournament().map(|own| (own.come_outs, own.is_fair))
-            == come_outs.map(|come_outs| (come_outs, is_fair))
+    /// Whether the night is a tournament or, once its table has closed, whether the next one is.
+    const fn is_tournament_chosen(&self, table: Option<&Table>) -> bool {
+        match table {
+            Some(_) => self.tournament().is_some(),
+            None => self.settings.tournament.is_some(),
+        }
     }
 
     /// Gives a night a lobby, unless it has had one or a roll.

@@ -17,7 +17,10 @@ pub enum ChoiceError {
         max: u32,
     },
     /// A tournament has no goal or re-buys.
-    #[error("a tournament has three rounds and no re-buys: to end it early, call the last hand")]
+    #[error(
+        "a tournament has three rounds and no re-buys: to end it early, call the last hand. For an \
+         ordinary night, use `tournament off` first"
+    )]
     InTournament,
     /// The first roll has fixed the kind of night.
     #[error("this night has begun: call the last hand, and then choose")]

@@ -50,7 +50,6 @@ impl FirstStakes {
         tournament: &Tournament,
         scene: &Scene,
         table: &Table,
-        may_program_bet: bool,
     ) -> Option<Action> {
         if table.is_paused {
             self.yielded_ms = None;
@@ -60,9 +59,7 @@ impl FirstStakes {
         self.yielded_ms.take_if(|at_ms| scene.now_ms.abs_diff(*at_ms) >= OTHER_PAUSE_MS);
         let window_ms = table.rules.window_ms;
         let may_add = self.added_ms < MAX_ADDED_MS && window_ms >= MIN_WINDOW_MS;
-        // The pause refuses bets. Programs for 0.7.0, which had no fair terms, do not expect that.
-        let may_pause = self.yielded_ms.is_none() && (tournament.is_fair || !may_program_bet);
-        if !may_add || !may_pause || !has_reader(tournament, scene, table) {
+        if !may_add || self.yielded_ms.is_some() || !has_reader(tournament, scene, table) {
             self.clock = None;
             return None;
         }

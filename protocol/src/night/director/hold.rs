@@ -51,7 +51,7 @@ impl Director {
             Some(scores) => tournament::needs_rest(scores, scene, table),
             None => self.is_deserted(table),
         };
-        let is_fair = self.is_fair();
+        let is_tournament = self.tournament().is_some();
         let tonight = &mut self.tonight;
         tonight.is_rest_waived &= is_deserted;
         // A host who calls the last hand wants the night to end.
@@ -74,7 +74,7 @@ impl Director {
         tonight.is_rest_waived |= is_rest && has_expired;
         tonight.is_hold_over |= has_expired || (is_rest && !may_rest);
         // Resuming first would give the remaining guest a roll.
-        let must_rest = may_rest && !tonight.is_rest_waived && is_fair;
+        let must_rest = may_rest && !tonight.is_rest_waived && is_tournament;
         if tonight.is_hold_over && must_rest {
             tonight.hold = Some(Hold::new(HoldKind::Rest, None, now_ms + REST_MS));
             tonight.is_hold_over = false;
@@ -83,7 +83,7 @@ impl Director {
     }
 
     /// Whether a tournament goes on although over half of its players are offline, which the host
-    /// should be told. With the fair terms, that follows a rest's end or the last hand.
+    /// should be told. That follows a rest's end or the last hand.
     pub fn plays_without_majority(&self, scene: &Scene) -> bool {
         let Some((scores, table)) = self.tournament().zip(scene.table.as_ref()) else {
             return false;

@@ -95,9 +95,6 @@ pub struct Settings {
     /// The number of come-outs in each round of a tournament, which suspends the goal and the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tournament: Option<u32>,
-    /// Whether that tournament has the [fair terms](Tournament::is_fair).
-    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
-    pub is_fair: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -160,11 +157,9 @@ pub enum Input {
     RebuysChosen(Option<u32>),
     /// The host has chosen a number of bots.
     BotsChosen(u8),
-    /// The host has chosen a tournament with this many come-outs per round, or an ordinary night.
+    /// The host has chosen a tournament with this many come-outs per round, or an ordinary night. A
+    /// tournament's table should have [`fair_rules`](super::fair_rules).
     TournamentChosen(Option<u32>),
-    /// The host has chosen a tournament with the fair terms. The table should have
-    /// [`fair_rules`](super::fair_rules).
-    FairTournamentChosen(u32),
     /// The host has chosen whether the link needs approval, so the director leaves it as it is.
     ApprovalChosen,
     /// `host` was started with `--lobby`, possibly during a night.
@@ -230,9 +225,8 @@ impl Director {
         if let Some(rebuys) = changed(options.rebuys, before.rebuys) {
             self.settings.rebuys = Some(rebuys);
         }
-        let kind = (options.tournament, options.is_fair);
-        if options.tournament.is_some() && kind != (before.tournament, before.is_fair) {
-            (self.settings.tournament, self.settings.is_fair) = kind;
+        if let Some(come_outs) = changed(options.tournament, before.tournament) {
+            self.settings.tournament = Some(come_outs);
         }
         if options.bots != before.bots {
             self.settings.bots = options.bots;
@@ -361,6 +355,16 @@ impl Director {
         self.tonight.results.tournament.as_ref()
     }
 
+    /// Returns the number of come-outs in each round, if the latest night is a tournament.
+    pub fn come_outs(&self) -> Option<u32> {
+        self.tournament().map(|own| own.come_outs)
+    }
+
+    /// Returns the table's round of the latest night's first roll.
+    pub const fn first_round(&self) -> u64 {
+        self.tonight.first_round
+    }
+
     /// Returns the state of the latest night's lobby.
     pub const fn lobby(&self) -> Lobby {
         self.tonight.contest.lobby
@@ -376,7 +380,8 @@ impl Director {
         (seat.is_page == Some(false) || !self.pages.contains(key)) && !self.bots.contains(key)
     }
 
-    /// Whether the latest night is a tournament with the fair terms.
+    /// Whether the latest night is a tournament, other than one stored by 0.8.0 without the fair
+    /// terms.
     fn is_fair(&self) -> bool {
         self.tournament().is_some_and(|tournament| tournament.is_fair)
     }
@@ -459,15 +464,14 @@ impl Director {
 
     /// Applies the choice of a tournament until the first roll, which fixes its terms.
     fn prepare_tournament(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let Settings { tournament: come_outs, is_fair, .. } = self.settings;
+        let come_outs = self.settings.tournament;
         let has_begun = table.round != self.tonight.first_round || table.is_rolling;
-        if has_begun || self.has_tournament(come_outs, is_fair) {
+        if has_begun || self.come_outs() == come_outs {
             return None;
         }
         let chips = scene.starting_score();
-        let create = if is_fair { Tournament::fair } else { Tournament::new };
         self.tonight.results.tournament =
-            come_outs.map(|come_outs| create(chips, come_outs, &table.rules, table.round));
+            come_outs.map(|come_outs| Tournament::new(chips, come_outs, &table.rules, table.round));
         self.tonight.contest.set_level(come_outs.map(|_| chips));
         self.record_terms(scene);
         self.open_lobby(table)
@@ -501,16 +505,12 @@ impl Director {
     }
 
     fn follow_first_stakes(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let may_program_bet = table.seats.iter().any(|(key, seat)| {
-            let may_bet = !seat.is_ready && !seat.is_leaving && !scene.offline.contains(key);
-            may_bet && self.is_program(key, seat)
-        });
         let Tonight { first_stakes, hold, contest, results, .. } = &mut self.tonight;
         let tournament = results.tournament.as_ref()?;
         if !table.is_paused && (hold.is_some() || contest.lobby == Lobby::Waiting) {
             first_stakes.yield_pause(scene.now_ms);
         }
-        first_stakes.follow(tournament, scene, table, may_program_bet)
+        first_stakes.follow(tournament, scene, table)
     }
 
     fn follow_goal(&mut self, table: &Table) -> Option<Action> {

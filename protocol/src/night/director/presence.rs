@@ -37,14 +37,14 @@ pub struct Presence {
 }
 
 impl Presence {
-    /// Continues after a start of the host's program. A fair tournament that was resting goes on
+    /// Continues after a start of the host's program. A tournament that was resting goes on
     /// only once its players are back, and not merely because they have time to reconnect.
     pub fn of(director: &Director, now: Time) -> Self {
         let is_resting =
             director.tonight.hold.as_ref().is_some_and(|own| own.kind == HoldKind::Rest);
         let mut expected = director.pages.clone();
         match director.tournament() {
-            Some(tournament) if is_resting && tournament.is_fair && !tournament.has_ended => {
+            Some(tournament) if is_resting && !tournament.has_ended => {
                 expected.extend(tournament.scores.keys().cloned());
                 Self { awaited: expected.clone(), ..Self::new(&expected, now) }
             }

@@ -342,7 +342,7 @@ impl Director {
     }
 
     fn continue_with(&mut self, scene: &Scene, terms: Terms, scores: Tournament, ruled_until: u64) {
-        (self.settings.tournament, self.settings.is_fair) = (Some(terms.come_outs), terms.is_fair);
+        self.settings.tournament = Some(terms.come_outs);
         self.tonight.first_round = terms.first_roll;
         self.tonight.contest.set_level(Some(terms.chips));
         self.tonight.results.tournament = Some(scores);

@@ -98,10 +98,9 @@ impl Approval {
     }
 }
 
-/// Whether the table should rest. Programs for the usual terms rely on it going on for one player.
+/// Whether the table should rest.
 pub(super) fn needs_rest(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
-    is_everybody_offline(scene, table)
-        || tournament.is_fair && is_majority_offline(tournament, scene, table)
+    is_everybody_offline(scene, table) || is_majority_offline(tournament, scene, table)
 }
 
 /// Whether over half of the people who compete are offline.

@@ -71,7 +71,7 @@ fn toggle(players: &mut alloc::collections::BTreeSet<u8>, player: u8) {
 }
 
 fn run_random_night(seed: u16) {
-    let mut world = World::in_lobby(seed.is_multiple_of(2));
+    let mut world = World::in_lobby();
     world.rng = Rng::new([0; 32]).fork(&format!("{seed}"));
     let mut backups = vec![world.backup()];
     for _ in 0..40 {
@@ -148,16 +148,15 @@ fn guest_computes_the_scores_with_a_freed_seat_and_without_a_stranger() {
         [freed_seat(), Claim::Excluded { roll: 4, player: key(STRANGER) }]
     );
     let standings = world.report().tournament.standings();
-    let rows = standings.into_iter().map(|row| (row.key, row.result.score, row.place));
-    assert_eq!(
-        Vec::from_iter(rows),
-        [(key(ANNA), 670, Some(1)), (key(BEN), 670, Some(1)), (key(CLEO), 570, Some(3))]
-    );
+    let rows = Vec::from_iter(standings.iter().map(|row| (row.result.score, row.place)));
+    // A roll-off has ordered Anna and Ben.
+    assert_eq!(rows, [(670, Some(1)), (670, Some(2)), (570, Some(3))]);
+    assert_eq!(standings[2].key, key(CLEO));
 }
 
 #[test]
 fn guest_returns_a_freed_seat_to_a_host_with_the_first_backup_or_none() {
-    for nights in [World::in_lobby(false).backup().nights, "{}".into()] {
+    for nights in [World::in_lobby().backup().nights, "{}".into()] {
         for is_closed in [false, true] {
             let mut world = World::with_freed_seat();
             if is_closed {
@@ -270,7 +269,7 @@ fn host_without_the_blocks_keeps_the_result_that_it_has_signed() {
     world.finish();
     let result = world.report().tournament.standings();
     world.lacks_blocks = true;
-    for nights in ["{}", &World::in_lobby(false).backup().nights, &older] {
+    for nights in ["{}", &World::in_lobby().backup().nights, &older] {
         world.restore(nights);
         assert_eq!(world.assert_final()[0], freed_seat());
         assert_eq!(world.report().tournament.standings(), result);
@@ -377,7 +376,7 @@ fn more_restarts_than_a_record_lists_accuse_nobody() {
 
 #[test]
 fn results_of_over_a_hundred_nights_are_kept() {
-    let mut world = World::in_lobby(false);
+    let mut world = World::in_lobby();
     for _ in 0..120 {
         world.begin_night(true);
         world.tick();
@@ -410,7 +409,7 @@ fn released_night_keeps_its_places_and_a_running_one_goes_on() {
     for (closed, expected) in
         [("{}", [(510, Some(1)), (490, Some(2))]), ("null", [(670, Some(1)), (650, Some(2))])]
     {
-        let mut world = World::in_lobby(false);
+        let mut world = World::in_lobby();
         (world.chain.is_paused, world.is_linked) = (false, false);
         world.bet(ANNA, Bet::Pass, 10);
         world.throw(3, 4);

@@ -110,7 +110,7 @@ fn rewritten_record_is_a_conflict_or_with_a_restart_a_claim() {
     let world = ended_early();
     let lies: [(fn(&mut Record), _); 12] = [
         (|record| record.terms.stakes[2] = 5, change(Terms, 1, None)),
-        (|record| record.terms.is_fair = true, change(Terms, 1, None)),
+        (|record| record.terms.is_fair ^= true, change(Terms, 1, None)),
         (|record| record.terms.first_roll = 2, change(Terms, 1, None)),
         (|record| record.table.0 = 2, change(Terms, 1, None)),
         (|record| record.stage = Stage::Cancelled, change(Terms, 1, None)),

@@ -15,7 +15,7 @@ fn places(world: &World) -> Vec<(String, Option<u64>)> {
 }
 
 fn fair() -> World {
-    let mut world = World::in_lobby(true);
+    let mut world = World::in_lobby();
     assert_eq!(world.tick(), NOTHING);
     assert_eq!(world.send(Input::StartChosen), [Action::Resume, IMPOSE]);
     world
@@ -60,20 +60,19 @@ fn seat_of_a_stranger_is_freed_without_a_ruling() {
 }
 
 #[test]
-fn usual_terms_go_on_for_one_player_and_rest_without_any() {
+fn host_who_ends_a_rest_is_told_that_most_players_are_offline() {
     let mut world = World::started();
     world.play(&ALL);
-    world.set_offline(&[ANNA]);
+    assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
+    world.tick();
     assert!(!world.director.plays_without_majority(&world.scene()));
-    assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Unseat(key(BEN))]);
+    world.chain.is_paused = false;
+    world.tick();
     assert!(world.director.plays_without_majority(&world.scene()));
-    assert_eq!(world.set_offline(&ALL), [Action::Pause]);
-    assert!(!world.director.plays_without_majority(&world.scene()));
-    assert_eq!(world.send(Input::PlayRequested(key(CLEO))), [Action::Resume]);
 }
 
 #[test]
-fn fair_tournament_rests_while_most_entrants_are_offline() {
+fn tournament_rests_while_most_entrants_are_offline() {
     let mut world = fair();
     world.play(&ALL);
     assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(key(ANNA))]);
@@ -116,8 +115,8 @@ fn end_of_a_break_gives_the_remaining_guest_no_roll() {
 }
 
 #[test]
-fn approval_is_needed_from_the_start_to_the_close_of_a_fair_tournament() {
-    assert_eq!(World::in_lobby(false).send(Input::StartChosen), [Action::Resume]);
+fn approval_is_needed_from_the_start_to_the_close_of_a_tournament() {
+    assert_eq!(World::in_lobby().send(Input::StartChosen), [Action::Resume]);
     let mut world = fair();
     assert_eq!(world.restart(), NOTHING);
     world.chain.table = None;
@@ -140,7 +139,7 @@ fn link_that_admits_nobody_is_not_renewed() {
 
 #[test]
 fn hosts_choice_of_approval_holds_for_one_tournament() {
-    let mut world = World::in_lobby(true);
+    let mut world = World::in_lobby();
     world.chain.link_needs_approval = Some(true);
     assert_eq!((world.send(Input::StartChosen), world.close()), (vec![Action::Resume], vec![]));
 
@@ -159,11 +158,27 @@ fn hosts_choice_of_approval_holds_for_one_tournament() {
 }
 
 #[test]
-fn option_for_the_usual_terms_replaces_the_fair_ones_in_the_lobby() {
-    let mut world = World::in_lobby(true);
-    for options in [Settings::default(), Settings { tournament: Some(2), ..Settings::default() }] {
-        world.options = options;
-        world.restart();
+fn tournament_stored_by_0_8_0_keeps_its_terms_and_scores_and_its_rematch_is_fair() {
+    for come_outs in [0, 1] {
+        let mut world = World::in_lobby();
+        if come_outs > 0 {
+            world.send(Input::StartChosen);
+            world.play(&ALL);
+        }
+        // Without the guest, whose record has other terms.
+        let mut stored: serde_json::Value = serde_json::from_str(&world.backup().nights).unwrap();
+        let tournament = &mut stored["tonight"]["results"]["tournament"];
+        tournament.as_object_mut().unwrap().remove("is_fair");
+        tournament["stakes"] = serde_json::json!([25, 62, 125]);
+        let expected: Tournament = serde_json::from_value(tournament.clone()).unwrap();
+        let mut director: Director = serde_json::from_value(stored).unwrap();
+        let mut scene = world.scene();
+        director.start(world.options, scene.started_ms);
+        director.handle(&scene, Input::Tick).unwrap();
+        assert_eq!(director.tournament(), Some(&expected));
+
+        scene.started_ms += 1;
+        director.handle(&scene, Input::Tick).unwrap();
+        assert!(director.tournament().unwrap().is_fair);
     }
-    assert!(world.is_in_lobby() && !world.director.tournament().unwrap().is_fair);
 }

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use super::*;
 use crate::craps::{Chips, Dice, Moment, RollTicket, Rules};
 use crate::identity::Keypair;
-use crate::night::director::{self, Lobby, Member, Scene};
+use crate::night::director::{self, Member, Scene};
 use crate::rng::Rng;
 
 pub(super) static HOST: LazyLock<Keypair> = LazyLock::new(|| keypair(0));
@@ -76,7 +76,7 @@ impl Chain {
 
 impl World {
     /// Returns a tournament of three members with two come-outs per round, in its lobby.
-    pub(super) fn in_lobby(is_fair: bool) -> Self {
+    pub(super) fn in_lobby() -> Self {
         let chain = Chain {
             started_ms: 1_000,
             table_id: 1,
@@ -90,7 +90,7 @@ impl World {
         let mut world = Self {
             chain,
             director: Director::default(),
-            options: Settings { tournament: Some(2), is_fair, ..Settings::default() },
+            options: Settings { tournament: Some(2), ..Settings::default() },
             offline: BTreeSet::new(),
             is_busy: false,
             lacks_blocks: false,
@@ -107,7 +107,7 @@ impl World {
     }
 
     pub(super) fn started() -> Self {
-        let mut world = Self::in_lobby(false);
+        let mut world = Self::in_lobby();
         world.send(Input::StartChosen);
         world
     }
@@ -215,10 +215,6 @@ impl World {
             all.extend(actions);
         }
         panic!("the director does not settle: {all:?}");
-    }
-
-    pub(super) fn is_in_lobby(&self) -> bool {
-        self.director.lobby() == Lobby::Waiting
     }
 
     /// Returns the records that the guest holds of the latest night.

@@ -32,9 +32,10 @@ const MAX_BETS: u16 = 4;
 type Kind = fn(&mut Limits) -> &mut Limit;
 
 impl Tournament {
-    /// Like [`new`](Self::new), with the fair terms. The stakes are 2, 5 and 10 % of `chips`, within
-    /// the table's limits. The table should have [`fair_rules`], which do not change the stakes.
-    pub fn fair(chips: u64, come_outs: u32, rules: &Rules, first_roll: u64) -> Self {
+    /// Returns a tournament that starts with the table's round `first_roll`. The stakes are 2, 5 and
+    /// 10 % of `chips`, within the table's limits. The table should have [`fair_rules`], which do not
+    /// change the stakes.
+    pub fn new(chips: u64, come_outs: u32, rules: &Rules, first_roll: u64) -> Self {
         let limit = &rules.limits.line;
         let most = limit.max.min(limit.max_win).min(limit.max_win_of_all);
         let stakes = STAKE_PERCENT.map(|percent| share(chips, percent).max(limit.min).min(most).0);

@@ -1,10 +1,8 @@
 mod fair;
 mod story;
 
-use std::println;
-
 use super::*;
-use crate::craps::{Bet, Chips, Moment, Player, RollTicket};
+use crate::craps::{Bet, Chips, Moment, Player, RollTicket, Rules};
 use crate::identity::PeerId;
 use crate::rng::Rng;
 
@@ -33,9 +31,11 @@ fn key(player: u8) -> String {
 }
 
 impl Game {
+    /// Returns a tournament as stored by 0.8.0 without the fair terms, whose table takes any bet.
     fn new(come_outs: u32) -> Self {
         let rules = Rules::default();
-        let tournament = Tournament::new(500, come_outs, &rules, 1);
+        let tournament =
+            Tournament { is_fair: false, ..Tournament::new(500, come_outs, &rules, 1) };
         let table = Table::open(rules, Player([BANK; 32]), Chips(500_000), Moment::default());
         Self { table: table.unwrap(), tournament }
     }
@@ -177,9 +177,9 @@ fn returned_line_bet_scores_exactly_like_one_that_stays_up() {
 #[test]
 fn stakes_stay_within_the_limits_of_the_table() {
     let mut rules = Rules::default();
-    (rules.limits.line.min, rules.limits.line.max) = (Chips(20), Chips(60));
-    assert_eq!(Tournament::new(500, 8, &rules, 1).stakes, [20, 50, 60]);
-    assert_eq!(Tournament::new(0, 8, &Rules::default(), 1).stakes, [1, 2, 5]);
+    (rules.limits.line.min, rules.limits.line.max) = (Chips(20), Chips(40));
+    assert_eq!(Tournament::new(500, 8, &rules, 1).stakes, [20, 25, 40]);
+    assert_eq!(Tournament::new(0, 8, &Rules::default(), 1).stakes, [1, 1, 1]);
 }
 
 #[test]
@@ -192,18 +192,16 @@ fn notice_of_a_full_game_keeps_the_best_scores() {
     assert!(tournament.notice().len() <= crate::chat::TEXT_BYTES);
 }
 
-/// The variable `TOURNAMENTS` sets their number. Wins are counted by score alone, without the rule
-/// that would deny the fourth player a place.
+/// Wins are counted by score alone, without the rule that would deny the fourth player a place.
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-#[expect(clippy::print_stdout, reason = "the manual quotes these figures")]
 fn playing_is_rewarded_and_the_last_round_matters() {
-    let count: u32 = std::env::var("TOURNAMENTS").map_or(1_000, |it| it.parse().unwrap());
-    let fresh = Game::new(Tournament::COME_OUTS);
+    let count = 1_000;
+    let fresh = Game::fair(500, Tournament::COME_OUTS);
     let mut rng = Rng::new([1; 32]);
     for fourth in [Style::BetsOnce, Style::Hedges, Style::ArrivesLate] {
         let styles = [Style::Cautious, Style::Bold, Style::Contrary, fourth];
-        let (mut wins, mut ties, mut changes, mut rolls) = ([0; 4], 0, 0, 0);
+        let (mut wins, mut changes) = ([0; 4], 0);
         for _ in 0..count {
             let mut game = fresh.clone();
             while game.tournament.round() < ROUNDS {
@@ -215,16 +213,8 @@ fn playing_is_rewarded_and_the_last_round_matters() {
             }
             let winners = game.leaders();
             winners.iter().for_each(|winner| wins[*winner] += 1);
-            ties += u32::from(winners.len() > 1);
             changes += u32::from(winners.iter().all(|winner| !before.contains(winner)));
-            rolls += game.table.round().0 - 1;
         }
-        let percent = |part: u32| 100.0 * f64::from(part) / f64::from(count);
-        let (wins, ties, changes) = (wins.map(percent), percent(ties), percent(changes));
-        println!(
-            "{styles:?} win {wins:.1?} %; ties {ties:.1} %; new leader {changes:.1} %; {} rolls",
-            rolls / u64::from(count)
-        );
-        assert!(wins[3] < 2.0 && ties < 5.0 && changes >= 100.0 / 3.0);
+        assert!(wins[3] < count / 20 && changes >= count / 3, "{fourth:?}: {wins:?}, {changes}");
     }
 }

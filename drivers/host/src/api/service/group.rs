@@ -35,6 +35,9 @@ impl Service {
             _ => self.settled_game(timeout.as_mut()).await?,
         };
         let table = table(&request, game.as_ref())?;
+        if !keeps && let Some((buy_in, game)) = request.buy_in.zip(game.as_ref()) {
+            self.check_buy_in(buy_in, game).await?;
+        }
         let previous = game.as_ref().and_then(|game| Some(game.invitation.as_ref()?.terms.key));
         let renews = !keeps || previous.is_none();
         let late = |error| partial(renews, error);
@@ -57,6 +60,26 @@ impl Service {
         let is_new_link = previous != Some(current.terms.key);
         let terms = lock(&self.timekeeper).real_terms(current.terms);
         Ok(GroupInvitationView::new(ticket, table.0, terms, is_new_link, hints))
+    }
+
+    /// Refuses another buy-in while a tournament's table is open, because everybody starts level.
+    async fn check_buy_in(&self, buy_in: u64, game: &Game) -> Result<(), RequestError> {
+        let state = self.night.state();
+        let Some(chips) = state.and_then(|state| Some(state.plan.tournament.as_ref()?.chips))
+        else {
+            return Ok(());
+        };
+        let table = game.table;
+        let is_open = move |node: &Node| node.state().table(table).is_some();
+        let current = game.invitation.as_ref().map(|link| link.terms.buy_in.0);
+        if buy_in == chips || current == Some(buy_in) || !ask::query(&self.handle, is_open).await? {
+            return Ok(());
+        }
+        let message = format!(
+            "in this tournament, everybody starts with {chips}: omit the chips, or quit and start \
+             `bitcraps host` with --buy-in {buy_in} --new-night"
+        );
+        Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message))
     }
 
     /// Replaces the invitation with one that has the same terms, except those in `request`.

@@ -302,7 +302,6 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, RequestErr
         | HostTool::SetRebuys { .. }
         | HostTool::SetBots { .. }
         | HostTool::SetTournament { .. }
-        | HostTool::SetFairTournament { .. }
         | HostTool::PlayAgain {}
         | HostTool::Start {}
         | HostTool::Rematch { .. }

@@ -148,9 +148,6 @@ pub(crate) enum Game {
         /// on, off, or the number of come-outs in each of the three rounds (on: 8)
         #[arg(value_name = "on|off|N", value_parser = come_outs)]
         come_outs: NumberOrOff,
-        /// Add bet limits, your approval of latecomers, and a tie-break, as `host --fair` does
-        #[arg(long)]
-        fair: bool,
     },
     /// Limit the re-buys that each player can get per night
     Rebuys {
@@ -269,9 +266,7 @@ fn come_outs(text: &str) -> Result<NumberOrOff, &'static str> {
     if text.eq_ignore_ascii_case("on") {
         return Ok(NumberOrOff(Some(Tournament::COME_OUTS)));
     }
-    text.parse().map_err(|_| {
-        "give on, off, or the number of come-outs in each round; for the fair terms, add --fair"
-    })
+    text.parse().map_err(|_| "give on, off, or the number of come-outs in each round")
 }
 
 /// Joins the words of a name that was typed without quotes, as in `rebuy Mary Ann 200`.

@@ -1,13 +1,14 @@
 //! Arguments of `host`.
 
-use bitcraps_host::api::night::{Tournament, counted};
+use std::ffi::OsString;
+
+use bitcraps_host::api::night::Tournament;
 use bitcraps_host::host_options::HostOption;
 use bitcraps_protocol::night::director::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
-use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 
-use super::network::seconds;
+use super::network::lifetime;
 use super::node_flags::NodeFlags;
 use super::table::HouseOptions;
 use super::words::{any_chips, chips};
@@ -16,8 +17,8 @@ use super::words::{any_chips, chips};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
-  bitcraps host friday --buy-in 500 --fair          # three rounds, and a winner
-  bitcraps host --approve --private --bots 2 --min 5 --as anna
+  bitcraps host friday --buy-in 500 --tournament    # three rounds, and a winner
+  bitcraps host --approve --bots 2 --min 5 --as anna
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run
 `bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
@@ -29,9 +30,6 @@ pub(super) const WEB_HELP: &str =
 /// Replaces the node's help for `--light`.
 pub(super) const LIGHT_HELP: &str =
     "Not supported: a host needs a full node [env: BITCRAPS_LIGHT=on]";
-
-/// The flags after which a number looks like a tournament's length.
-const TOURNAMENT_FLAGS: [&str; 2] = ["tournament", "fair"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Host {
@@ -49,7 +47,7 @@ pub(crate) struct Host {
     pub(crate) players: Option<u16>,
     /// Time after which the link admits no new players, such as 90m or 7d; later starts keep it
     /// [default: 12h]
-    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    #[arg(long, value_name = "TIME", value_parser = lifetime)]
     pub(crate) expires: Option<u64>,
     /// Let players in only after you admit them; stays on until --no-approve
     #[arg(long)]
@@ -69,14 +67,11 @@ pub(crate) struct Host {
     pub(crate) bank: Option<u64>,
     #[command(flatten)]
     pub(crate) house: HouseOptions,
-    /// Play three rounds of N come-outs (8), with a rising stake
+    /// Play three rounds of N come-outs (8), with a rising stake and limits on bets
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true)]
-    #[arg(default_missing_value = "8")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(Tournament::MAX_COME_OUTS)))]
+    #[arg(default_missing_value = "8", value_parser = come_outs)]
+    #[arg(conflicts_with_all = ["rolls", "rebuys"])]
     pub(crate) tournament: Option<u32>,
-    /// Play a tournament with bet limits, approved latecomers and a tie-break
-    #[arg(long)]
-    pub(crate) fair: bool,
     /// End the night with the hand in which this many rolls are reached
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ROLLS)))]
@@ -92,8 +87,11 @@ pub(crate) struct Host {
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=i64::from(MAX_BOTS)))]
     pub(crate) bots: u8,
-    /// Make a new network private: its traffic can be read only with the link
-    #[arg(long)]
+    /// Let anybody who can reach this computer watch a new game, without its link
+    #[arg(long, conflicts_with = "private")]
+    pub(crate) public: bool,
+    /// Start only if the game is private, as a new one is
+    #[arg(long, hide_short_help = true)]
     pub(crate) private: bool,
     /// Open your private link, with the host's tools, in your browser
     #[arg(long)]
@@ -113,49 +111,47 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Returns the number of come-outs in each round, if the night is a tournament.
-    pub(crate) fn come_outs(&self) -> Option<u32> {
-        self.tournament.or(self.fair.then_some(Tournament::COME_OUTS))
-    }
-
-    /// Returns a warning if the game's name looks like the length in `--tournament 3`.
-    pub(crate) fn length_warning(&self) -> Option<String> {
-        let index = self.typed.iter().position(|option| option.flag.is_empty())?;
-        let before = &self.typed[index.checked_sub(1)?];
-        let length = parse_length(self.name.as_ref()?)?;
-        let is_default = self.come_outs() == Some(Tournament::COME_OUTS);
-        (is_default && TOURNAMENT_FLAGS.contains(&before.flag.as_str())).then(|| {
-            format!("warning: {length} is taken for the game's name. {}", length_advice(length))
-        })
+    /// Refuses a new game's name that reads as the value of the switch before it: `--approve off`.
+    pub(crate) fn check_new_name(&self) -> Result<(), String> {
+        let name = self.name.as_deref().unwrap_or_default();
+        let mut pairs = self.typed.array_windows();
+        match pairs.find(|[switch, next]| switch.value.is_none() && next.flag.is_empty()) {
+            Some([HostOption { flag, .. }, _]) if is_value(name) => Err(format!(
+                "--{flag} takes no value: write --{flag} alone, or omit it. For a game called \
+                 \"{name}\", write: host {name} --{flag}"
+            )),
+            Some(_) | None => Ok(()),
+        }
     }
 }
 
-/// Explains an unexpected argument among `words` that comes from `--tournament 3`.
-pub(super) fn with_length_tip(mut error: clap::Error, words: &[String]) -> clap::Error {
-    let length = words.windows(2).find_map(|pair| {
-        let is_flag = TOURNAMENT_FLAGS.contains(&pair[0].strip_prefix("--")?);
-        if is_flag { parse_length(&pair[1]) } else { None }
-    });
-    let is_value =
-        error.get(ContextKind::InvalidArg).is_some_and(|word| !word.to_string().starts_with('-'));
-    if let Some(length) = length
-        && error.kind() == ErrorKind::UnknownArgument
-        && is_value
-        && words.iter().any(|word| word == "host")
-    {
-        let tip = ContextValue::StyledStrs(vec![length_advice(length).into()]);
-        error.insert(ContextKind::Suggested, tip);
+/// Whether a word after an option reads as its value, and not as a game's name.
+fn is_value(word: &str) -> bool {
+    word.starts_with(|first: char| first.is_ascii_digit()) && !word.contains(' ')
+        || ["on", "off", "yes", "no", "true", "false"].contains(&word.to_lowercase().as_str())
+}
+
+/// Rewrites `--tournament 3` as `--tournament=3`. Clap cannot tell an optional value from a name.
+pub(super) fn join_length(words: impl Iterator<Item = OsString>) -> Vec<OsString> {
+    let mut joined: Vec<OsString> = Vec::new();
+    for word in words {
+        let is_length = word.to_str().is_some_and(is_value) && !joined.contains(&"--".into());
+        match joined.last_mut() {
+            Some(flag) if is_length && flag == "--tournament" => flag.extend(["=".into(), word]),
+            Some(_) | None => joined.push(word),
+        }
     }
-    error
+    joined
 }
 
-/// Parses a word that could be a tournament's number of come-outs in each round.
-pub(crate) fn parse_length(word: &str) -> Option<u32> {
-    word.parse().ok().filter(|length| (1..=Tournament::MAX_COME_OUTS).contains(length))
-}
-
-fn length_advice(length: u32) -> String {
-    format!("For rounds of {}, write --tournament={length}", counted(length, "come-out"))
+fn come_outs(text: &str) -> Result<u32, String> {
+    let max = Tournament::MAX_COME_OUTS;
+    text.parse().ok().filter(|length| (1..=max).contains(length)).ok_or_else(|| {
+        format!(
+            "give 1 to {max} come-outs for each round, as in --tournament=4. For a game called \
+             \"{text}\", write: host {text} --tournament"
+        )
+    })
 }
 
 /// Returns the options of `host` that `matches` has from the command line.
@@ -185,37 +181,48 @@ mod tests {
     use crate::cli::args::{Cli, Command};
 
     fn parse(line: &str) -> Result<Host, String> {
-        let words = Vec::from_iter(format!("bitcraps host {line}").split(' ').map(String::from));
-        let matches = Cli::command().try_get_matches_from(&words);
-        let matches = matches.map_err(|error| with_length_tip(error, &words).to_string())?;
+        let line = format!("bitcraps host {line}");
+        let matches =
+            Cli::command().try_get_matches_from(join_length(line.split(' ').map(Into::into)));
+        let matches = matches.map_err(|error| error.to_string())?;
         let Command::Host(host) = Cli::of(matches).unwrap().command else { panic!("{line}") };
+        host.check_new_name()?;
         Ok(host)
     }
 
     #[test]
-    fn length_without_an_equals_sign_gets_a_warning_or_a_tip() {
-        const ADVICE: &str = "For rounds of 3 come-outs, write --tournament=3";
-        for (line, is_advised) in [
-            ("--tournament 3", true),
-            ("--fair 3 --lobby", true),
-            ("friday --tournament 3", true),
-            ("--tournament 3 friday", true),
-            ("--tournament=3", false),
-            ("3 --tournament", false),
-            ("--tournament=5 3", false),
-            ("--tournament friday", false),
-            ("friday saturday --tournament", false),
+    fn number_after_tournament_is_its_length() {
+        for (line, name, length) in [
+            ("--tournament 3", None, 3),
+            ("friday --tournament 3", Some("friday"), 3),
+            ("--tournament 3 friday", Some("friday"), 3),
+            ("--tournament friday", Some("friday"), 8),
+            ("3 --tournament", Some("3"), 8),
+            ("--tournament=5 3", Some("3"), 5),
         ] {
-            let text = parse(line).map_or_else(Some, |host| host.length_warning());
-            assert_eq!(text.is_some_and(|text| text.contains(ADVICE)), is_advised, "{line}");
+            let host = parse(line).unwrap();
+            assert_eq!((host.name.as_deref(), host.tournament), (name, Some(length)), "{line}");
         }
     }
 
     #[test]
-    fn fair_is_among_the_options_that_advice_repeats() {
-        let typed = parse("--fair --tournament=3").unwrap().typed;
-        let fair = HostOption { flag: "fair".into(), value: None };
-        assert_eq!(typed, [fair, HostOption::new("tournament", "3")]);
-        assert!(typed.iter().all(HostOption::is_repeatable));
+    fn input_with_two_meanings_or_no_effect_is_refused() {
+        for (line, advice) in [
+            ("--tournament 2h", "host 2h --tournament"),
+            ("--tournament off", "as in --tournament=4"),
+            ("--tournament 500", "1 to 100"),
+            ("--approve off", "host off --approve"),
+            ("--lobby 5", "--lobby takes no value"),
+            ("--expires 12", "12h for hours"),
+            ("--expires 0s", "between one second and ten years"),
+            ("--expires 4000d", "between one second and ten years"),
+            ("--tournament --rolls 50", "cannot be used with"),
+            ("--rebuys 1 --tournament=2", "cannot be used with"),
+            ("--public --private", "cannot be used with"),
+        ] {
+            let refusal = parse(line).unwrap_err();
+            assert!(refusal.contains(advice), "{line}: {refusal}");
+        }
+        assert_eq!(parse("--approve friday --expires 12s").unwrap().expires, Some(12));
     }
 }

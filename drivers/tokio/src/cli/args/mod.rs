@@ -31,7 +31,7 @@ use help::{
 use super::exit;
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
-pub(crate) use host::{Host, parse_length};
+pub(crate) use host::Host;
 pub(crate) use network::{
     Confirm, FoundSuccessor, Invite, JoinSuccessor, Network, NewNetwork, Successor, SuccessorFile,
 };
@@ -65,12 +65,9 @@ impl Cli {
     /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
-        let matches = command.try_get_matches_from_mut(std::env::args_os());
-        let matches = matches.unwrap_or_else(|error| {
-            let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-            let error = host::with_length_tip(error, &Vec::from_iter(words));
-            exit::with_usage(&reworded(layout::with_simulator_tip(error)))
-        });
+        let matches = command.try_get_matches_from_mut(host::join_length(std::env::args_os()));
+        let matches = matches
+            .unwrap_or_else(|error| exit::with_usage(&reworded(layout::with_simulator_tip(error))));
         Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))
     }
 

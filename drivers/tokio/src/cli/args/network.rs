@@ -1,16 +1,13 @@
 //! Arguments of `network` and `invite`.
 
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 
-use bitcraps_host::ambiguity;
 use bitcraps_host::api::IdempotencyKey;
 use bitcraps_protocol::chain::rules;
 use clap::{Args, Subcommand};
 
 use super::any_chips;
 use super::help::{CHANGE_HELP, NETWORK_EXAMPLES, ROTATE_HELP, SUCCESSOR_HELP, UPGRADE_HELP};
-use crate::cli::output::aside;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Network {
@@ -223,7 +220,7 @@ pub(crate) struct Invite {
     pub(crate) players: Option<u16>,
     /// Time after which the group ticket admits no new players, such as 90m or 7d; renewals keep
     /// it [default: 12h]
-    #[arg(long, value_name = "TIME", requires = "group", value_parser = seconds)]
+    #[arg(long, value_name = "TIME", requires = "group", value_parser = lifetime)]
     pub(crate) expires: Option<u64>,
     /// Let players in only after you admit them with `bitcraps game admit`; stays on until --no-approve
     #[arg(long, requires = "group")]
@@ -236,15 +233,18 @@ pub(crate) struct Invite {
     pub(crate) new_link: bool,
 }
 
-/// Parses a duration such as `12h` to seconds, and warns if it may lack its unit.
-pub(super) fn seconds(text: &str) -> Result<u64, &'static str> {
-    /// The latest warning. A command line is parsed twice if it names a table.
-    static PRINTED: Mutex<String> = Mutex::new(String::new());
-    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(warning) = ambiguity::lifetime(text).filter(|warning| *warning != *printed) {
-        aside(&format!("warning: {warning}"));
-        *printed = warning;
+/// Parses a link's lifetime, such as `12h`, to seconds.
+pub(super) fn lifetime(text: &str) -> Result<u64, String> {
+    /// The most that the API accepts.
+    const TEN_YEARS: u64 = 3650 * 24 * 60 * 60;
+    if let Ok(number) = text.trim().parse::<u64>() {
+        return Err(format!(
+            "give a unit: {number}h for hours, {number}m for minutes, or {number}s for seconds"
+        ));
     }
-    let duration = bitcraps_host::config::parse_duration(text);
-    duration.map(|it| it.as_secs()).ok_or("expected a duration such as 90m, 12h or 7d")
+    match bitcraps_host::config::parse_duration(text).map(|duration| duration.as_secs()) {
+        Some(seconds @ 1..=TEN_YEARS) => Ok(seconds),
+        Some(_) => Err("a link lasts between one second and ten years".into()),
+        None => Err("expected a duration such as 90m, 12h or 7d".into()),
+    }
 }

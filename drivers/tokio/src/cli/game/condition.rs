@@ -152,7 +152,7 @@ impl Condition {
 }
 
 /// Returns the house rules that players notice first, each with the words before its value.
-pub(crate) fn main_rules(rules: &Rules) -> [(&'static str, String); 5] {
+fn main_rules(rules: &Rules) -> [(&'static str, String); 5] {
     let odds = [rules.odds.four_ten, rules.odds.five_nine, rules.odds.six_eight];
     let odds = odds.map(|odds| odds.to_string().trim_end_matches(":1").to_owned());
     let is_uniform = odds.iter().all(|it| *it == odds[0]);

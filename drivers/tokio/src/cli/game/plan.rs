@@ -17,10 +17,9 @@ pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
     game.plan.as_ref()?.hold.as_ref()
 }
 
-/// Whether a fair tournament rests for players who are offline. No guest can end that.
+/// Whether a tournament rests for players who are offline. No guest can end that.
 pub(crate) fn is_tournament_resting(game: &GameView) -> bool {
-    game.tournament().is_some_and(|tournament| tournament.is_fair)
-        && hold(game).is_some_and(|hold| hold.kind == HoldKind::Rest)
+    game.tournament().is_some() && hold(game).is_some_and(|hold| hold.kind == HoldKind::Rest)
 }
 
 /// Whether the host's program would ignore a request for a break.

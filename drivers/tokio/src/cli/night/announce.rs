@@ -17,7 +17,6 @@ use serde::Serialize;
 use self::bluetooth::BluetoothInvitation;
 use self::layout::{INDENT, Layout};
 use super::{reach, start};
-use crate::cli::args::parse_length;
 use crate::cli::exit::refusal;
 use crate::cli::game::condition::Condition;
 use crate::cli::game::{self, invitation};
@@ -139,10 +138,6 @@ pub(crate) async fn announce(
     let moved = view.dead_address.iter().flat_map(|address| reach::dead_link_note(address));
     let notes = moved.chain(limit.map(|limit| format!("note: {limit}")));
     let notes = notes.chain(reach::notes(running));
-    // On a terminal, the QR code pushes the warning about `--tournament 3` out of sight.
-    let repeats_warning = is_new && session.output.is_screen();
-    let length = if repeats_warning { length_note(&view.hosting, &game) } else { None };
-    let notes = length.into_iter().chain(notes);
 
     // No phone can open the page of a computer without a network.
     let is_for_phones = !reach::has_only_bluetooth(running);
@@ -216,18 +211,6 @@ fn details(
         lines.push(format!("Send this link to the whole group:\n\n{INDENT}{link}\n"));
     }
     lines
-}
-
-/// Returns the way to the length that the first night's host may have meant with the game's `name`.
-fn length_note(name: &str, game: &GameView) -> Option<String> {
-    let length = parse_length(name)?;
-    let tournament = game.tournament()?;
-    let fair = if tournament.is_fair { " --fair" } else { "" };
-    (game.night == 1 && tournament.come_outs != length).then(|| {
-        format!(
-            "note: {length} is the game's name. For that length, type: tournament {length}{fair}"
-        )
-    })
 }
 
 fn how_to_join(view: &Announcement, has_page: bool, has_qr: bool) -> Option<String> {

@@ -48,7 +48,7 @@ rebuy anna [CHIPS]    pay a re-buy
 remove anna, mute …   remove or mute a player; readmit and unmute undo that
 skip                  pass the dice on from the shooter, whose seat is freed
 goal 50, rebuys 1     set the night's number of rolls, or limit re-buys; also: off
-tournament on         make the night a tournament, before its first roll; also: off, on --fair
+tournament on         make the night a tournament, before its first roll; also: off
 bots 3, again         set the number of bots; begin the next night
 start                 end the lobby: everybody is in
 pause, resume         stop and continue play

@@ -72,9 +72,9 @@ fn table_rests_while_only_bots_are_connected() {
 }
 
 #[test]
-fn restart_does_not_end_the_rest_of_a_fair_tournament() {
+fn restart_does_not_end_the_rest_of_a_tournament() {
     let mut night = Night::tournament();
-    night.play(1).is_fair = true;
+    night.play(1);
     assert_eq!(night.lose_links(&["anna", "ben"]), [Action::Pause]);
     night.restart();
     let mut presence = Presence::of(&night.director, Time::ZERO);
@@ -117,7 +117,10 @@ fn terms_are_fixed_by_the_first_roll_and_the_last_come_out_closes_the_table() {
     assert_eq!(night.tick(), NOTHING);
     night.play(6);
     assert_eq!(night.tick(), [Action::Close]);
+    let refusal = night.director.handle(&night.scene, Input::GoalChosen(Some(9)));
+    assert_eq!(refusal, Err(ChoiceError::InTournament), "the next night is a tournament too");
     night.send(Input::TournamentChosen(None));
+    night.send(Input::GoalChosen(Some(9)));
     assert!(night.director.tournament().unwrap().is_over());
 }
 
@@ -192,17 +195,10 @@ fn betting_time_restarts_only_for_a_page_that_has_never_bet_and_is_there() {
 }
 
 #[test]
-fn only_fair_terms_pause_the_table_for_a_reader_while_a_program_may_bet() {
-    for (is_fair, is_ready, expected) in
-        [(false, false, false), (false, true, true), (true, false, true)]
-    {
-        let mut night = anna_reads();
-        night.director.tonight.results.tournament.as_mut().unwrap().is_fair = is_fair;
-        night.director.settings.is_fair = is_fair;
-        (night.seat("ben").is_page, night.seat("ben").is_ready) = (Some(false), is_ready);
-        let is_restarted = night.wait(15_000).contains(&Action::RestartBetting);
-        assert_eq!(is_restarted, expected, "fair: {is_fair}, ready: {is_ready}");
-    }
+fn betting_time_restarts_for_a_reader_although_a_program_may_bet() {
+    let mut night = anna_reads();
+    night.seat("ben").is_page = Some(false);
+    assert_eq!(night.wait(15_000), [Action::RestartBetting]);
 }
 
 #[test]

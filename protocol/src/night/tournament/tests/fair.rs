@@ -2,6 +2,8 @@
 
 #![allow(clippy::float_arithmetic, reason = "percentages for the manual, and nothing but tests")]
 
+use std::println;
+
 use proptest::prelude::*;
 
 use super::*;
@@ -13,9 +15,9 @@ use crate::rng::Rng;
 use crate::testing::sampling;
 
 impl Game {
-    fn fair(chips: u64, come_outs: u32) -> Self {
+    pub(super) fn fair(chips: u64, come_outs: u32) -> Self {
         let rules = fair_rules(Rules::default(), chips);
-        let tournament = Tournament::fair(chips, come_outs, &rules, 1);
+        let tournament = Tournament::new(chips, come_outs, &rules, 1);
         let table = Table::open(rules, Player([BANK; 32]), Chips(500_000), Moment::default());
         Self { table: table.unwrap(), tournament }
     }
@@ -121,8 +123,8 @@ proptest! {
     #[test]
     fn fair_table_accepts_every_stake(rules in any_rules(), chips in any_chips()) {
         let fair = fair_rules(rules.clone(), chips);
-        let stakes = Tournament::fair(chips, 8, &rules, 1).stakes;
-        prop_assert_eq!(Tournament::fair(chips, 8, &fair, 1).stakes, stakes);
+        let stakes = Tournament::new(chips, 8, &rules, 1).stakes;
+        prop_assert_eq!(Tournament::new(chips, 8, &fair, 1).stakes, stakes);
         prop_assert!(stakes.is_sorted());
         prop_assert!(stakes[2] <= chips.max(rules.limits.line.min.0));
 
@@ -148,7 +150,7 @@ fn fair_limits_follow_the_buy_in() {
         (1_000, [20, 50, 100], [150, 60, 50, 20, 10, 10, 10]),
     ] {
         let mut rules = fair_rules(Rules::default(), chips);
-        assert_eq!(Tournament::fair(chips, 8, &rules, 1).stakes, stakes);
+        assert_eq!(Tournament::new(chips, 8, &rules, 1).stakes, stakes);
         assert_eq!(kinds(&mut rules.limits).map(|limit| limit.max.0), maximums);
         let odds = Number::POINTS.map(|point| rules.odds.on(point).of(Chips(10)));
         assert_eq!(odds, [20, 5, 5, 5, 5, 20]);

@@ -1,5 +1,6 @@
 //! `invite`: creates tickets.
 
+use anyhow::bail;
 use bitcraps_host::api::{GroupInvitationView, GroupRenewal, InvitationRequest};
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
@@ -20,6 +21,8 @@ use crate::cli::session::Session;
 
 /// The number of retries while another renewal is in progress.
 const BUSY_RETRIES: u32 = 2;
+const PUBLIC_RELAY: &str = "a relay forwards only the traffic of a private network, and this one is \
+                            public: run a full node there instead, or use --via GATEWAY";
 
 #[derive(Serialize)]
 struct Invited<'a, T> {
@@ -51,17 +54,16 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let chips = chips.unwrap_or(0);
     let request = InvitationRequest { chips, table, relay };
     if chips == 0 && invite.idempotency_key.is_some() {
-        aside("warning: --idempotency-key is ignored, because this ticket carries no chips");
+        bail!(Usage(
+            "a ticket without chips pays nothing: omit --idempotency-key, or add --chips".into()
+        ));
+    }
+    if relay && session.client.status().await?.private.is_none() {
+        bail!(Usage(PUBLIC_RELAY.into()));
     }
     let client = session.client.with_idempotency_key(invite.idempotency_key);
     let invitation = Reply::of(&client, client.invite(&request).await);
     let invitation = invitation.map_err(|error| if chips > 0 { explain(error) } else { error })?;
-    if relay && session.client.status().await?.private.is_none() {
-        aside(
-            "warning: a relay forwards only the traffic of a private network, and this one is \
-             open: run a full node there instead, or use --via GATEWAY",
-        );
-    }
     if chips > 0 {
         let how = if link { "by joining in a browser" } else { "bitcraps join TICKET" };
         aside(&format!(
@@ -87,6 +89,9 @@ pub(crate) async fn renew(
     client: &Client,
     invite: &Invite,
 ) -> anyhow::Result<Reply<GroupInvitationView>> {
+    if let Some(chips) = invite.chips {
+        check_buy_in(client, invite.table, chips).await?;
+    }
     let mut renewal = GroupRenewal::default();
     renewal.buy_in = invite.chips;
     renewal.places = invite.players;
@@ -116,6 +121,18 @@ pub(crate) async fn renew(
         aside(&format!("warning: {advice}"));
     }
     Ok(reply)
+}
+
+/// Refuses a buy-in with which nobody could bet at `table`, or else at the game's.
+async fn check_buy_in(client: &Client, table: Option<u32>, buy_in: u64) -> anyhow::Result<()> {
+    let game = find::try_hosted(client, &client.status().await?.peer).await;
+    // The renewal reports a table that is missing.
+    if let Some(table) = table.or(game.map(|game| game.table))
+        && let Ok(table) = client.table(table).await
+    {
+        plan::check_buy_in(buy_in, &table.rules, "raise --chips")?;
+    }
+    Ok(())
 }
 
 fn print(

@@ -14,7 +14,7 @@ use crate::cli::session::Session;
 /// Whether nothing suggests guests. A script always gets the link.
 pub(crate) fn applies(host: &Host, network: &str, output: Output) -> bool {
     const FOR_GUESTS: [&str; 8] =
-        ["players", "expires", "approve", "new-link", "lobby", "private", "via", "bluetooth"];
+        ["players", "expires", "approve", "new-link", "lobby", "public", "via", "bluetooth"];
     let expects_guests = network != DEFAULT_NAME
         || host.typed.iter().any(|option| FOR_GUESTS.contains(&option.flag.as_str()));
     host.bots > 0 && host.open && !expects_guests && output.is_screen()

@@ -38,7 +38,7 @@ use self::announcer::Announcer;
 pub(super) use self::announcer::say;
 use self::pace::Pace;
 use self::scene::{Entries, Reading};
-use self::terms::{has_fair_limits, refusal, warn_of_terms};
+use self::terms::refusal;
 use self::top_up::TopUpGuard;
 use super::bots::Wanted;
 use super::received::{Scope, Tracker};
@@ -109,7 +109,7 @@ impl<'a> Driver<'a> {
         client: &Client,
         humans: &Humans,
         rematch: Rematch<'a>,
-        mut options: Settings,
+        options: Settings,
         breaks_off: bool,
     ) -> anyhow::Result<Self> {
         let stored =
@@ -121,8 +121,6 @@ impl<'a> Driver<'a> {
         let reading = scene::read(running.handle(), BTreeSet::new()).await;
         let mut director = stored.clone();
         let scene = reading.context("the node has stopped")?.scene;
-        // A night that has begun keeps its table.
-        options.is_fair &= scene.table.as_ref().is_none_or(|table| has_fair_limits(&scene, table));
         let Scene { started_ms, members, .. } = scene;
         director.start(options, started_ms);
         let last = stored.results().last().cloned().unwrap_or_default();
@@ -182,10 +180,6 @@ impl<'a> Driver<'a> {
         }
         let wants_lobby = driver.rematch.host.lobby;
         driver.step(if wants_lobby { Input::LobbyChosen } else { Input::Tick }).await?;
-        if wants_lobby && driver.director.lobby() == Lobby::Unused {
-            aside("warning: the night continues without a lobby; for a new one, add --new-night");
-        }
-        warn_of_terms(driver.rematch.host, driver.director.tournament());
         Ok(driver)
     }
 
@@ -257,10 +251,7 @@ impl<'a> Driver<'a> {
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
             NightRequest::SetTournament { come_outs } => {
-                return self.choose_tournament(Input::TournamentChosen(come_outs), false).await;
-            }
-            NightRequest::SetFairTournament { come_outs } => {
-                return self.choose_tournament(Input::FairTournamentChosen(come_outs), true).await;
+                return self.choose_tournament(come_outs).await;
             }
             NightRequest::PlayAgain {} => return self.play_again(false, false).await,
             NightRequest::Rematch { lobby, equal_chips } => {
@@ -279,11 +270,13 @@ impl<'a> Driver<'a> {
         self.step(input).await
     }
 
-    /// A table's limits are fixed, so a choice for or against the fair terms replaces the table.
-    async fn choose_tournament(&mut self, input: Input, is_fair: bool) -> Result<(), RequestError> {
+    /// A table's limits are fixed, so a choice that needs them, or ends them, replaces the table.
+    async fn choose_tournament(&mut self, come_outs: Option<u32>) -> Result<(), RequestError> {
+        let input = Input::TournamentChosen(come_outs);
         let scene = self.read().await.ok_or_else(RequestError::halted)?;
-        let was_fair = self.director.tournament().is_some_and(|own| own.is_fair);
-        if scene.table.is_none() || is_fair == was_fair {
+        let has_limits = self.director.tournament().is_some_and(|own| own.is_fair);
+        let is_same = come_outs == self.director.come_outs();
+        if scene.table.is_none() || is_same || come_outs.is_some() == has_limits {
             return self.step(input).await;
         }
         self.director.clone().handle(&scene, input.clone()).map_err(refusal)?;
@@ -304,11 +297,10 @@ impl<'a> Driver<'a> {
         // Stored first, so that a start after a crash completes the rematch with them.
         self.step(Input::RematchChosen { equal_chips }).await?;
         // A tournament's rematch always begins in the lobby, so that nobody misses a stake.
-        let lobby = lobby || self.director.settings().tournament.is_some();
-        let chosen = self.director.settings();
-        let is_fair = chosen.is_fair && chosen.tournament.is_some();
+        let is_tournament = self.director.settings().tournament.is_some();
+        let lobby = lobby || is_tournament;
         let _starting = self.running.handle().begin_night();
-        let started = self.rematch.start(&self.client, &self.bans, lobby, is_fair).await;
+        let started = self.rematch.start(&self.client, &self.bans, lobby, is_tournament).await;
         // A night that has begun takes the choice before it is withdrawn.
         self.step(Input::RematchAttempted).await?;
         started.map_err(|error| RequestError::new(Code::Failed, cause(&error), sentence(&error)))
@@ -404,7 +396,8 @@ impl<'a> Driver<'a> {
         settings.rebuys = chosen.rebuys;
         settings.bots = chosen.bots;
         settings.tournament = chosen.tournament;
-        settings.is_fair = chosen.is_fair && chosen.tournament.is_some();
+        let tonight = self.director.tournament().filter(|_| scene.table.is_some());
+        settings.is_fair = tonight.map_or(chosen.tournament.is_some(), |own| own.is_fair);
         settings.max_bots = MAX_BOTS;
         settings.in_lobby = plan.lobby;
         let mut results = self.director.results().rev().cloned();

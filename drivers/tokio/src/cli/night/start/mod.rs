@@ -2,9 +2,11 @@
 //! chain first, so an interrupted start is completed by the next one. The exception is a player who
 //! is being unseated during a roll, and stays removed.
 
+mod house;
 pub(crate) mod plan;
 mod record;
 mod renewal;
+mod restart;
 
 use std::time::Duration;
 
@@ -15,16 +17,21 @@ use bitcraps_host::api::{
     bank_name,
 };
 use bitcraps_host::clock::unix_ms;
+use bitcraps_host::host_options;
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
-use bitcraps_protocol::craps::{Chips, Rules};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::night::director::{Director, Lobby, Settings as NightOptions};
+use bitcraps_protocol::night::fair_rules;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
+pub(crate) use self::house::HouseRules;
 use self::plan::{Funds, Plan};
 use self::record::Record;
 pub(super) use self::renewal::renew_link;
+use self::restart::{Restart, Tonight};
 use super::stored;
 use crate::cli::args::Host;
 use crate::cli::exit::Usage;
@@ -56,12 +63,9 @@ pub(crate) const SUPPLY: Chips = Chips(100_000_000);
 
 /// A night that is ready for players.
 pub(crate) struct Night {
-    /// The house rules of its table, without the limits of the fair terms.
-    pub(crate) rules: Rules,
+    pub(crate) rules: HouseRules,
     /// Whether this run started it.
     pub(crate) is_new: bool,
-    /// The warning that its rules differ from the last night's.
-    pub(crate) rules_change: Option<String>,
 }
 
 /// The keys that are barred from a table or its chat, which a rematch keeps.
@@ -76,20 +80,20 @@ pub(crate) struct Rematch<'a> {
     pub(crate) host: &'a Host,
     /// The table's name.
     pub(crate) name: &'a str,
-    pub(crate) rules: Rules,
+    pub(crate) rules: HouseRules,
 }
 
 impl Night {
+    /// Starts or continues the night. `named` are the rules of `--rules`.
     pub(crate) async fn start(
         node: &Handle,
         client: &Client,
         host: &Host,
         name: &str,
-        rules: Rules,
+        named: Option<HouseRules>,
     ) -> anyhow::Result<Self> {
         let client = &client.with_retries(RETRIES);
         let own = wait_for_network(client).await?;
-        set_name(client, &own, host.player.as_deref()).await.context("cannot set your name")?;
         let game = found(client.game(&own).await)?;
         let game = game.as_ref();
         let previous = game.and_then(|game| game.invitation.as_ref());
@@ -98,7 +102,36 @@ impl Night {
         let kept = GroupTerms::current(&data_dir, previous.map(GroupTerms::from), usual);
         let renewal = named_terms(host);
         let link = kept.renewed(&renewal);
-        // This comes first, because the link is already in use. One that is about to be replaced
+        let current = current_table(client, &own, name, game).await?;
+        // The driver reports a damaged file.
+        let director = stored::load_recent(&data_dir).unwrap_or_default();
+        let is_limited = current.as_ref().is_some_and(|it| has_limits(&director, game, &kept, it));
+        // A tournament's limits are no house rules, and end with it.
+        let table_rules = current.as_ref().filter(|_| !is_limited).map(|table| &table.rules);
+        let last = HouseRules::last(&data_dir, table_rules);
+        let rules = HouseRules::choose(named, last.clone(), &host.house)?;
+        let known = table_rules.or(last.as_ref().map(|last| &last.rules));
+        let lacks_rules = known.is_some_and(|known| !rules.are_those_of(known));
+        let restart = match game.zip(current.as_ref()) {
+            Some((game, table))
+                if !host.new_night
+                    && game.table == table.id
+                    && is_under_way(client, game, unix_ms()).await =>
+            {
+                let options = host_options::read(&data_dir);
+                let night = tonight(&director, host, game, table, is_limited);
+                Tonight { options, lacks_rules, ..night }.restart(host)?
+            }
+            Some(_) | None => Restart::NewNight,
+        };
+        let is_new = restart == Restart::NewNight;
+        let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
+        let starting_score = host.tournament.map(|_| buy_in.max(link.buy_in));
+        if is_new && let Some(chips) = starting_score {
+            plan::check_tournament(host, &rules.rules, chips)?;
+        }
+
+        // This change comes first, because the link is already in use. One that is about to be replaced
         // may have leaked, and must not be opened.
         if let Some(previous) = previous
             && (link.needs_approval || !host.new_link)
@@ -106,75 +139,48 @@ impl Night {
         {
             set_approval(client, link.needs_approval, previous.revoked).await?;
         }
-        let mut current = current_table(client, &own, name, game).await?;
-        let was_fair = game.is_some_and(|game| is_fair(&data_dir, game));
-        // The limits of the fair terms are no house rules, and end with their tournament.
-        if was_fair && let Some(table) = &mut current {
-            table.rules = record::night_rules(&data_dir).unwrap_or_else(|| rules.clone());
-        }
-        let is_new = match game.zip(current.as_ref()) {
-            Some((game, table)) => !continues(client, host, &rules, (game, was_fair), table).await,
-            None => true,
+        set_name(client, &own, host.player.as_deref()).await.context("cannot set your name")?;
+        let record = || {
+            let record = Record::new(&data_dir, host, &rules);
+            node.write_with_retries("the host's options and house rules", move || record.write());
         };
-        let open_table = current.as_ref().filter(|it| game.is_some_and(|game| game.table == it.id));
-        let open_table = open_table.map(|table| table.rules.clone());
-        let record = |table: &Rules| {
-            let last_night = game.map(|game| game.night);
-            let open_table = open_table.as_ref();
-            let record =
-                Record { data_dir: &data_dir, host, wanted: &rules, table, last_night, open_table };
-            let (files, warning) = record.prepare();
-            node.write_with_retries("the host's options and house rules", move || files.write());
-            warning
-        };
-        // The house rules, if tonight's table has other ones.
-        let mut unlimited = if was_fair && !is_new { open_table.clone() } else { None };
-        let rules_change = if is_new {
-            let keeps_rules = current
-                .as_ref()
-                .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
-            let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
+        if is_new {
             // A table closes a day after its last roll, which could be during the lobby.
-            let has_lobby = host.lobby || host.come_outs().is_some();
-            let may_reuse = keeps_rules.is_some() && !has_lobby && !was_fair;
-            let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
-            let fair_chips = host.fair.then(|| buy_in.max(link.buy_in));
-            let plan =
-                |funds| Ok(Plan::new(host, &link, rules.clone(), funds)?.limited(fair_chips));
+            let has_lobby = host.lobby || host.tournament.is_some();
+            let may_reuse = !lacks_rules && !has_lobby && !is_limited;
+            let plan = |funds| Ok(Plan::new(host, &link, &rules, funds)?.limited(starting_score));
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             if has_lobby {
                 pause_for_lobby(client, table).await?;
             }
             // The start of the night causes a backup, which should have the record.
-            unlimited = host.fair.then_some(rules);
-            let table_rules = client.table(table).await?.rules;
-            let rules_change = record(unlimited.as_ref().unwrap_or(&table_rules));
+            record();
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
             if let Some(GameView { night, .. }) = game {
                 aside(&format!(
                     "For the results of night {night}, type: standings --night {night}"
                 ));
             }
-            rules_change
-        } else {
-            open_table.as_ref().and_then(record)
-        };
+        }
         // The start of this night may have been interrupted before the renewal.
         let is_outdated = previous.zip(game).is_none_or(|(previous, game)| {
             !previous.revoked && previous.expires_ms <= timeline(client).local_ms(game.started_ms)
         });
-        if is_new || host.new_link || is_outdated {
+        let changes_link = restart == Restart::RenewLink && link != kept;
+        if is_new || host.new_link || is_outdated || changes_link {
             renew_link(client, &renewal).await.context("cannot create the link")?;
+        }
+        // Not before the renewal, because the next start takes recorded options to be in effect.
+        if !is_new {
+            record();
         }
         let game = client.game(&own).await?;
         if link.needs_approval {
             unseat_strangers(client, &game).await?;
         }
-        warn_of_terms(client, host, &game).await?;
+        warn_of_obstacles(client, host, &game).await?;
         room::offer(&game);
-        let table_rules = found(client.table(game.table).await)?.map(|table| table.rules);
-        let rules = unlimited.or(table_rules).unwrap_or(rules);
-        Ok(Self { rules, is_new, rules_change })
+        Ok(Self { rules, is_new })
     }
 }
 
@@ -186,7 +192,7 @@ impl Rematch<'_> {
         client: &Client,
         bans: &Bans,
         lobby: bool,
-        is_fair: bool,
+        is_tournament: bool,
     ) -> anyhow::Result<()> {
         let own = client.status().await?.peer;
         let game = client.game(&own).await?;
@@ -196,10 +202,9 @@ impl Rematch<'_> {
         // An attempt that failed may have left a table.
         let current = current_table(client, &own, self.name, Some(&game)).await?;
         let current = current.filter(|table| table.bets.is_empty());
-        let fair_chips = is_fair.then(|| game.buy_in.max(link.buy_in));
-        let plan =
-            |funds| Ok(Plan::new(self.host, &link, self.rules.clone(), funds)?.limited(fair_chips));
-        let table = prepare_table(client, &own, current, !is_fair, self.name, plan).await?;
+        let chips = is_tournament.then(|| game.buy_in.max(link.buy_in));
+        let plan = |funds| Ok(Plan::new(self.host, &link, &self.rules, funds)?.limited(chips));
+        let table = prepare_table(client, &own, current, !is_tournament, self.name, plan).await?;
         if lobby || self.host.lobby {
             pause_for_lobby(client, table).await?;
         }
@@ -221,13 +226,68 @@ pub(super) async fn close_unplayed(client: &Client, table: u32) -> anyhow::Resul
     wait_for_bets(client, table).await
 }
 
-/// Whether the game's latest night is a tournament with the fair terms.
-fn is_fair(data_dir: &DataDir, game: &GameView) -> bool {
-    // The director reports a damaged file.
-    let director = stored::load_recent(data_dir).unwrap_or_default();
-    let night = director.results().next_back().filter(|own| own.started_ms == game.started_ms);
-    let tournament = night.map_or(game.tournament(), |night| night.tournament.as_ref());
-    tournament.is_some_and(|tournament| tournament.is_fair)
+/// Returns the options of `host` that the [`Director`] applies.
+pub(crate) fn night_options(host: &Host) -> NightOptions {
+    let mut options = NightOptions::default();
+    options.rolls = host.rolls;
+    options.rebuys = host.rebuys;
+    options.bots = host.bots;
+    options.tournament = host.tournament;
+    options
+}
+
+/// Whether the director's file has the game's latest night. After a restore, it may not.
+fn knows_night(director: &Director, game: &GameView) -> bool {
+    director.results().next_back().is_some_and(|night| night.started_ms == game.started_ms)
+}
+
+/// Whether `table` has the limits of a tournament.
+fn has_limits(
+    director: &Director,
+    game: Option<&GameView>,
+    link: &GroupTerms,
+    table: &TableView,
+) -> bool {
+    if game.is_some_and(|game| game.table == table.id && knows_night(director, game)) {
+        return director.tournament().is_some_and(|tournament| tournament.is_fair);
+    }
+    let chips = link.buy_in.max(game.map_or(0, |game| game.buy_in));
+    fair_rules(table.rules.clone(), chips) == table.rules
+}
+
+/// Describes the night at `table`, apart from its options and house rules.
+fn tonight(
+    director: &Director,
+    host: &Host,
+    game: &GameView,
+    table: &TableView,
+    has_limits: bool,
+) -> Tonight {
+    let is_known = knows_night(director, game);
+    let mut restarted = director.clone();
+    restarted.start(night_options(host), game.started_ms);
+    let chosen = restarted.settings().tournament;
+    let lacks_tournament = if is_known {
+        chosen != director.settings().tournament && chosen != director.come_outs()
+    } else {
+        chosen.is_some() && !has_limits
+    };
+    let tournament = director.tournament().filter(|_| is_known);
+    let first_round = if is_known { director.first_round() } else { 1 };
+    let mut players = game.tonight.players.iter();
+    Tonight {
+        lacks_tournament,
+        is_tournament: tournament.is_some() || has_limits,
+        has_limits,
+        lacks_lobby: is_known && director.lobby() == Lobby::Unused,
+        has_rolled: table.rolling || table.round > first_round,
+        has_bets: !table.bets.is_empty(),
+        has_players: players.any(|row| row.player != game.host || row.net != 0),
+        buy_in: tournament.map_or(game.buy_in, |tournament| tournament.chips),
+        bank: table.bank,
+        is_link_revoked: game.invitation.as_ref().is_some_and(|link| link.revoked),
+        ..Tonight::default()
+    }
 }
 
 /// Pauses a table before its night starts, so that no roll can count before the host's start. The
@@ -265,11 +325,16 @@ async fn set_name(client: &Client, own: &str, name: Option<&str>) -> anyhow::Res
 pub(crate) fn check_first(
     host: &Host,
     data_dir: &DataDir,
-    rules: &Rules,
+    named: Option<HouseRules>,
     supply: Chips,
-) -> Result<(), Usage> {
-    let funds = Funds { free: supply.0, escrow: 0 };
-    Plan::new(host, &first_terms(host, data_dir), rules.clone(), funds).map(drop)
+) -> anyhow::Result<()> {
+    let rules = HouseRules::choose(named, HouseRules::last(data_dir, None), &host.house)?;
+    let link = first_terms(host, data_dir);
+    Plan::new(host, &link, &rules, Funds { free: supply.0, escrow: 0 })?;
+    if host.tournament.is_some() {
+        plan::check_tournament(host, &rules.rules, link.buy_in)?;
+    }
+    Ok(())
 }
 
 fn first_terms(host: &Host, data_dir: &DataDir) -> GroupTerms {
@@ -376,37 +441,6 @@ async fn set_approval(client: &Client, is_needed: bool, is_revoked: bool) -> any
     Ok(())
 }
 
-/// Returns whether this start continues the game's night at `table`. A table's rules are fixed, and
-/// only a new night can have another table, so other `rules` wait unless nobody has taken part yet.
-async fn continues(
-    client: &Client,
-    host: &Host,
-    rules: &Rules,
-    (game, is_fair): (&GameView, bool),
-    table: &TableView,
-) -> bool {
-    if host.new_night || game.table != table.id || !is_under_way(client, game, unix_ms()).await {
-        return false;
-    }
-    // The fair terms need a table of their own. The director warns if it is too late for that.
-    let has_rolled = table.round > 1 || table.rolling;
-    if host.come_outs().is_some() && host.fair != is_fair && !has_rolled && table.bets.is_empty() {
-        return false;
-    }
-    if !plan::asks_for_other_rules(&host.house, rules, &table.rules) {
-        return true;
-    }
-    let has_begun = !table.bets.is_empty()
-        || game.tonight.players.iter().any(|row| row.player != game.host || row.net != 0);
-    if has_begun {
-        aside(
-            "warning: the night continues, so the table keeps its rules; to apply yours now, add \
-             --new-night",
-        );
-    }
-    has_begun
-}
-
 /// Returns whether the night is young, or was played until recently.
 async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
     let timeline = timeline(client);
@@ -454,7 +488,7 @@ async fn prepare_table(
                 }
                 wait_for_bets(client, table.id).await?;
             }
-            if table.rules.limits != planned.rules.limits {
+            if planned.is_exceeded_by(table.rules.limits.clone()) {
                 aside(
                     "warning: at this table, one long shot can tie up the bank. For a table with \
                      limits, type last-hand and start again",
@@ -559,19 +593,9 @@ async fn seated(client: &Client, table: u32) -> anyhow::Result<Vec<String>> {
     Ok(view.iter().flat_map(unseat::seated).map(str::to_owned).collect())
 }
 
-/// Warns of options that did not apply, and of terms under which some players cannot play.
-async fn warn_of_terms(client: &Client, host: &Host, game: &GameView) -> anyhow::Result<()> {
+/// Warns of terms under which some players cannot play.
+async fn warn_of_obstacles(client: &Client, host: &Host, game: &GameView) -> anyhow::Result<()> {
     let Some(link) = game.invitation.as_ref().filter(|link| !link.revoked) else { return Ok(()) };
-    let chips = host.buy_in.filter(|buy_in| *buy_in != link.buy_in);
-    let players = host.players.filter(|players| *players != link.places);
-    let chips = chips.map(|chips| format!(" --chips {chips}")).unwrap_or_default();
-    let players = players.map(|players| format!(" --players {players}")).unwrap_or_default();
-    if !chips.is_empty() || !players.is_empty() {
-        aside(&format!(
-            "warning: the night continues on its earlier terms; to apply yours to the link, type: \
-             invite{chips}{players}"
-        ));
-    }
     if let Some(table) = found(client.table(game.table).await)? {
         let players = u64::from(link.places) + u64::from(host.bots);
         for obstacle in plan::obstacles(link.buy_in, players, &table.rules, table.bank) {

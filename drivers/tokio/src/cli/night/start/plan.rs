@@ -4,9 +4,9 @@ use bitcraps_host::api::GroupTerms;
 use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
 use bitcraps_protocol::night::fair_rules;
 
-use crate::cli::args::{Host, HouseOptions};
+use super::HouseRules;
+use crate::cli::args::Host;
 use crate::cli::exit::Usage;
-use crate::cli::house_rules::has_rules_file;
 use crate::cli::output::{grouped, quantity};
 
 /// The default bank, in buy-ins.
@@ -41,9 +41,10 @@ impl Plan {
     pub(super) fn new(
         host: &Host,
         link: &GroupTerms,
-        mut rules: Rules,
+        house: &HouseRules,
         funds: Funds,
     ) -> Result<Self, Usage> {
+        let mut rules = house.rules.clone();
         let budget = link.buy_in.saturating_mul(u64::from(link.places) + u64::from(host.bots));
         let max_bank = funds.free.checked_sub(budget.saturating_sub(funds.escrow));
         let smallest = rules.limits.sides.min.0.saturating_mul(LONGEST_ODDS * SIDE_BET_DIVISOR);
@@ -58,11 +59,8 @@ impl Plan {
                 grouped(host.bank.unwrap_or(usual)),
             )));
         };
+        check_buy_in(link.buy_in, &rules, "raise --buy-in, or lower --min")?;
         let minimum = rules.limits.line.min.0;
-        if (1..minimum).contains(&link.buy_in) {
-            let problem = small_buy_in(link.buy_in, minimum);
-            return Err(Usage(format!("{problem}: raise --buy-in, or lower --min")));
-        }
         if bank < minimum {
             return Err(Usage(format!(
                 "a bank of {} cannot pay the minimum bet of {}: raise --bank, or lower --min",
@@ -70,7 +68,7 @@ impl Plan {
                 grouped(minimum)
             )));
         }
-        if !has_rules_file(&host.house) {
+        if !house.is_exact {
             limit_winnings(&mut rules.limits, bank);
             if rules.max_seats == Rules::default().max_seats {
                 rules.max_seats = Rules::MAX_SEATS;
@@ -79,9 +77,16 @@ impl Plan {
         Ok(Self { rules, bank, max_bank })
     }
 
-    /// Adds the limits of a fair tournament, if one starts with `fair_chips`.
-    pub(super) fn limited(mut self, fair_chips: Option<u64>) -> Self {
-        if let Some(chips) = fair_chips {
+    /// Whether a table with `limits` lets a long shot win more than this plan does.
+    pub(super) fn is_exceeded_by(&self, mut limits: Limits) -> bool {
+        let mut own = self.rules.limits.clone();
+        let mut pairs = long_shots(&mut limits).into_iter().zip(long_shots(&mut own));
+        pairs.any(|((theirs, _), (own, _))| theirs.max_win > own.max_win)
+    }
+
+    /// Adds the limits of a tournament, if one starts with `chips`.
+    pub(super) fn limited(mut self, chips: Option<u64>) -> Self {
+        if let Some(chips) = chips {
             self.rules = fair_rules(self.rules, chips);
         }
         self
@@ -106,20 +111,43 @@ const fn long_shots(limits: &mut Limits) -> [(&mut Limit, u64); 4] {
     ]
 }
 
-/// Whether `options`, which give `wanted`, ask for rules that a table lacks. What a [`Plan`] adds
-/// does not count.
-pub(super) fn asks_for_other_rules(options: &HouseOptions, wanted: &Rules, table: &Rules) -> bool {
-    if has_rules_file(options) {
-        return wanted != table;
+/// Refuses the options of `host` that the limits of a tournament with `chips` would override.
+pub(super) fn check_tournament(host: &Host, rules: &Rules, chips: u64) -> Result<(), Usage> {
+    let limited = fair_rules(rules.clone(), chips);
+    let most = limited.limits.line.max.0;
+    if host.house.max.is_some_and(|max| max > most) {
+        return Err(Usage(format!(
+            "a tournament with a buy-in of {} takes bets of up to {}: omit --max, or lower it",
+            grouped(chips),
+            grouped(most)
+        )));
     }
-    *options != HouseOptions::default() && without_additions(wanted) != without_additions(table)
+    if host.house.odds.is_some() && limited.odds != rules.odds {
+        let text =
+            "a tournament allows odds of 2x on 4 and 10, and 0.5x on other points: omit --odds";
+        return Err(Usage(text.into()));
+    }
+    Ok(())
 }
 
-/// Returns `rules` without the terms that a [`Plan`] sets, for comparisons.
+/// Refuses a buy-in with which nobody could bet. A link without chips is for members who have some.
+pub(crate) fn check_buy_in(buy_in: u64, rules: &Rules, advice: &str) -> Result<(), Usage> {
+    let minimum = rules.limits.line.min.0;
+    if (1..minimum).contains(&buy_in) {
+        return Err(Usage(format!("{}: {advice}", small_buy_in(buy_in, minimum))));
+    }
+    Ok(())
+}
+
+/// Returns `rules` without the terms that a [`Plan`] sets.
 pub(super) fn without_additions(rules: &Rules) -> Rules {
-    let mut rules = Rules { max_seats: 0, ..rules.clone() };
-    for (limit, _) in long_shots(&mut rules.limits) {
-        limit.max_win = Chips::ZERO;
+    let (mut rules, mut usual) = (rules.clone(), Rules::default());
+    if rules.max_seats == Rules::MAX_SEATS {
+        rules.max_seats = usual.max_seats;
+    }
+    let pairs = long_shots(&mut rules.limits).into_iter().zip(long_shots(&mut usual.limits));
+    for ((limit, _), (usual, _)) in pairs {
+        limit.max_win = usual.max_win;
     }
     rules
 }
@@ -180,7 +208,15 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let link = first_terms(&host, &DataDir::new(home.path()));
         let funds = Funds { free: SUPPLY.0, escrow: 0 };
-        Plan::new(&host, &link, house_rules(&host.house).unwrap(), funds)
+        if host.tournament.is_some() {
+            check_tournament(&host, &house(line).rules, link.buy_in)?;
+        }
+        Plan::new(&host, &link, &house(line), funds)
+    }
+
+    fn house(line: &str) -> HouseRules {
+        let options = options(line).house;
+        HouseRules::choose(HouseRules::named(&options).unwrap(), None, &options).unwrap()
     }
 
     /// Returns a table before its first roll, and one with a point.
@@ -259,15 +295,12 @@ mod tests {
     }
 
     #[test]
-    fn only_named_rules_differ_from_those_of_a_table() {
-        let differs = |line: &str, table: &Rules| {
-            let house = options(line).house;
-            asks_for_other_rules(&house, &house_rules(&house).unwrap(), table)
-        };
-        let without_limits = house_rules(&options("--min 5").house).unwrap();
-        for table in [plan("--min 5").unwrap().rules, without_limits] {
-            let lines = ["", "--min 5", "--min 5 --buy-in 7", "--min 5 --betting-time 9"];
-            assert_eq!(lines.map(|line| differs(line, &table)), [false, false, false, true]);
+    fn what_a_plan_adds_is_no_house_rule() {
+        let with_limits = plan("--min 5 --bank 20,000").unwrap().rules;
+        assert_eq!(without_additions(&with_limits), house("--min 5").rules);
+        for table in [with_limits, house("--min 5").rules] {
+            let lines = ["--min 5", "--min 5 --buy-in 7", "--min 5 --betting-time 9"];
+            assert_eq!(lines.map(|line| house(line).are_those_of(&table)), [true, true, false]);
         }
     }
 
@@ -275,6 +308,8 @@ mod tests {
     fn terms_that_exclude_players_are_refused_or_reported() {
         for (line, advice) in [
             ("--buy-in 100 --min 500", "raise --buy-in"),
+            ("--tournament --buy-in 500 --max 100", "up to 75: omit --max"),
+            ("--tournament --odds 10x", "omit --odds"),
             ("--bank 10 --min 25", "raise --bank"),
             ("--buy-in 20,000,000", "lower --buy-in"),
             ("--bank 100,000,000", "lower --buy-in, --players or --bank"),
@@ -282,6 +317,7 @@ mod tests {
             let refusal = plan(line).unwrap_err().to_string();
             assert!(refusal.contains(advice), "{line}: {refusal}");
         }
+        assert!(plan("--tournament --min 5 --max 100 --odds 0x").is_ok());
         let Plan { rules, bank, .. } = plan("--min 5").unwrap();
         let count = |buy_in, players, bank| obstacles(buy_in, players, &rules, bank).len();
         assert_eq!(count(5, 32, 160), 0);

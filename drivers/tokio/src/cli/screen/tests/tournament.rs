@@ -288,9 +288,8 @@ fn closed_night_shows_its_roll_off_its_ban_and_the_hosts_claims() {
 }
 
 #[test]
-fn rest_of_a_fair_tournament_names_its_cause_and_no_player_can_end_it() {
-    let mut playing = checked(night(2, [480, 520]), json!({}));
-    playing.plan.as_mut().unwrap().tournament.as_mut().unwrap().is_fair = true;
+fn rest_of_a_tournament_names_its_cause_and_no_player_can_end_it() {
+    let playing = checked(night(2, [480, 520]), json!({}));
     let mut resting = playing.clone();
     resting.paused = true;
     resting.plan.as_mut().unwrap().hold = Some(Hold::new(HoldKind::Rest, None, 0));

@@ -44,13 +44,8 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         Game::Goal { rolls } => {
             return plan::change(session, NightRequest::SetGoal { rolls: rolls.0 }).await;
         }
-        Game::Tournament { come_outs: NumberOrOff(come_outs), fair } => {
-            let request = match (come_outs, fair) {
-                (come_outs, false) => NightRequest::SetTournament { come_outs },
-                (Some(come_outs), true) => NightRequest::SetFairTournament { come_outs },
-                (None, true) => bail!(Usage("--fair needs a tournament: give on, not off".into())),
-            };
-            return plan::change(session, request).await;
+        Game::Tournament { come_outs: NumberOrOff(come_outs) } => {
+            return plan::change(session, NightRequest::SetTournament { come_outs }).await;
         }
         Game::Rebuys { limit } => {
             return plan::change(session, NightRequest::SetRebuys { limit: limit.0 }).await;

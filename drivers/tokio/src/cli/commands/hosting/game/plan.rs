@@ -31,11 +31,8 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
         }
         NightRequest::SetRebuys { limit: None } => format!("{scope} has no limit on re-buys"),
         NightRequest::SetBots { count } => format!("{scope} has {}", counted(count, "bot")),
-        NightRequest::SetTournament { come_outs: Some(count) } => {
-            format!("{scope} is a tournament: three rounds of {}", counted(count, "come-out"))
-        }
-        NightRequest::SetFairTournament { come_outs } => format!(
-            "{scope} is a tournament with the fair terms: three rounds of {}\n{}",
+        NightRequest::SetTournament { come_outs: Some(come_outs) } => format!(
+            "{scope} is a tournament: three rounds of {}\n{}",
             counted(come_outs, "come-out"),
             Condition::of(&game).terms.join("\n")
         ),

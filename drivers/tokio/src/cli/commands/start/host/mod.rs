@@ -11,7 +11,6 @@ use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
-use bitcraps_protocol::night::director::Settings as NightOptions;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::config::{DEFAULT_WEB, Settings, Source};
 use bitcraps_tokio::data_dir::DataDir;
@@ -24,10 +23,9 @@ use crate::cli::bot::humans::Humans;
 use crate::cli::browser;
 use crate::cli::environment::{entropy, now};
 use crate::cli::exit::Usage;
-use crate::cli::house_rules::house_rules;
 use crate::cli::night::announce::{self, announce, practice};
 use crate::cli::night::director::Driver;
-use crate::cli::night::start::{self, DEFAULT_NAME, Night, Rematch, SUPPLY};
+use crate::cli::night::start::{self, DEFAULT_NAME, HouseRules, Night, Rematch, SUPPLY};
 use crate::cli::night::{backups, bots, fast_clock, halt, news, reach, stop};
 use crate::cli::node::{self, validators};
 use crate::cli::output::{aside, plain};
@@ -39,6 +37,35 @@ const SLEEP_PREVENTED: &str =
     "note: idle sleep is blocked during the game; keep a laptop's lid open";
 const SLEEP_NOT_PREVENTED: &str =
     "warning: cannot prevent sleep; turn it off in this computer's power settings";
+
+const PUBLIC: &str = "note: this game is public: anybody who can reach this computer can see its \
+                      players, bets and chat, without the link";
+
+/// Refuses options that cannot take effect with these settings, or in this data directory.
+pub(crate) fn check_options(config: &Settings, host: &Host) -> Result<(), Usage> {
+    let config = config.for_start();
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if !data_dir.has_genesis() {
+        host.check_new_name().map_err(Usage)?;
+    }
+    // The start reports keys that it cannot read.
+    if host.public && data_dir.keys().is_ok_and(|stored| !stored.keys.is_empty()) {
+        return Err(Usage(format!(
+            "the game in {} is private, and stays so: omit --public, or choose another --data-dir \
+             for a new game",
+            data_dir.directory().display()
+        )));
+    }
+    if host.bots > 0 && config.listen.value.is_none() {
+        return Err(Usage(bots::NO_LISTENER.into()));
+    }
+    let is_page_off = config.web.value.is_none() && config.web.source != Source::Default;
+    if host.open && (is_page_off || config.isolated.value) {
+        let text = "--open needs the web page: omit it, or start with --web on and not isolated";
+        return Err(Usage(text.into()));
+    }
+    Ok(())
+}
 
 /// Refuses first rules with which a new network could have no game.
 pub(crate) fn check_first_rules(config: &Settings) -> Result<(), Usage> {
@@ -61,11 +88,11 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         config.web.value = Some(DEFAULT_WEB.parse()?);
     }
     // Invalid options must not leave a new network behind.
-    let rules = house_rules(&host.house)?;
+    let rules = HouseRules::named(&host.house)?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
     if !data_dir.has_genesis() {
-        start::check_first(&host, &data_dir, &rules, SUPPLY)?;
+        start::check_first(&host, &data_dir, rules.clone(), SUPPLY)?;
     }
     let is_practice = practice::applies(&host, &name, session.output);
     let has_started = watch::Sender::new(false);
@@ -73,7 +100,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         let start = Start { hosts: true, accepts_loss: host.accept_lost_journal };
         advice::start(&config, &identity.keypair, start, host.private)?;
         if !data_dir.has_genesis() {
-            create_network(&data_dir, identity, &name, host.private)?;
+            create_network(&data_dir, identity, &name, !host.public)?;
         }
         backups::note_target(&config);
         Ok(())
@@ -103,17 +130,9 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             is_new.set(night.is_new);
             announce::replace_lost_link(session, running).await?;
             let humans = Humans::default();
-            if host.bots > 0 && running.listens_on().is_none() {
-                bail!(Usage(bots::NO_LISTENER.into()));
-            }
             let requests = running.night().requests();
             let rematch = Rematch { host: &host, name: &name, rules: night.rules };
-            let mut options = NightOptions::default();
-            options.rolls = host.rolls;
-            options.rebuys = host.rebuys;
-            options.bots = host.bots;
-            options.tournament = host.come_outs();
-            options.is_fair = host.fair;
+            let options = start::night_options(&host);
             let breaks_off = !config.breaks.value;
             let driver =
                 Driver::start(running, &session.client, &humans, rematch, options, breaks_off)
@@ -128,8 +147,8 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
                 browser::open_in_browser(&link);
             }
             // Before the QR code, it would scroll out of sight.
-            if let Some(warning) = &night.rules_change {
-                aside(warning);
+            if running.handle().status().private.is_none() {
+                aside(PUBLIC);
             }
             if config.isolated.value {
                 aside("warning: nobody can use this link until you restart without --isolated");

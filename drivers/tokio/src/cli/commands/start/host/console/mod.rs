@@ -325,7 +325,6 @@ mod tests {
             ("rebuy Mary Ann", "rebuy 'Mary Ann'"),
             ("rebuy Mary Ann 1,000", "rebuy 'Mary Ann' 1000"),
             ("tournament on", "tournament 8"),
-            ("tournament --fair on", "tournament 8 --fair"),
         ] {
             assert_eq!(parsed(typed), parsed(meant));
         }
