@@ -19,7 +19,7 @@ use serde_json::{Map, Value};
 #[cfg(feature = "std")]
 use crate::parse_error::describe;
 #[cfg(feature = "std")]
-use crate::saved_text::{Document, is_note};
+use crate::saved_text::{is_note, single_value};
 
 /// House rules as a preset plus overrides: `{"preset": "standard", "vig": {"when": "upfront"}}`.
 /// The overrides may also be nested under `overrides`.
@@ -84,25 +84,15 @@ impl House {
     /// Parses a rules file without validating it. Accepts the formats of [`crate::saved_text`].
     #[cfg(feature = "std")]
     pub fn parse(text: &[u8]) -> Result<Self, BadField> {
-        Self::parse_with_warnings(text).map(|(house, _)| house)
-    }
-
-    /// Like [`parse`](Self::parse), and also returns warnings about ambiguous text, a repeated
-    /// key and a limit that looks rounded.
-    #[cfg(feature = "std")]
-    pub fn parse_with_warnings(text: &[u8]) -> Result<(Self, Vec<String>), BadField> {
         let bad = |reason: String| BadField { field: String::new(), reason };
-        let Some(Document { json, mut warnings }) =
-            Document::read(text, FILE_BYTES).map_err(bad)?
-        else {
+        let Some(json) = single_value(text, FILE_BYTES).map_err(bad)? else {
             return Err(bad("the file has no rules: write {} for the standard rules".into()));
         };
         let house: Self = parse(&json).map_err(|(bad, line)| match line {
             0 | 1 => bad,
             line => BadField { reason: format!("{} (line {line})", bad.reason), ..bad },
         })?;
-        warnings.extend(house.warning(""));
-        Ok((house.normalized(), warnings))
+        Ok(house.normalized())
     }
 
     /// Rewrites the forms that files accept and requests do not, such as `"8-for-1"` or a number
@@ -112,13 +102,6 @@ impl House {
     pub fn normalized(mut self) -> Self {
         posted::normalize(&mut self.overrides);
         self
-    }
-
-    /// Returns a warning if a number of chips may have been rounded by JavaScript. `at` is the path
-    /// of the rules in the file, for the message.
-    #[doc(hidden)]
-    pub fn warning(&self, at: &str) -> Option<String> {
-        crate::rounding::warning(&self.field(at, ""), &self.overrides)
     }
 
     /// Sets the length of the betting window.
@@ -197,11 +180,23 @@ impl House {
             };
             let odds = odds_multiples(&text);
             #[cfg(feature = "std")]
-            let odds = odds.or_else(|| posted::multiple(&text).map(PerNumber::all));
+            let odds = odds.or_else(|| posted::odds(&text));
             let Some(odds) = odds else {
-                let reason = format!("{text:?}: write odds like 3-4-5x or 10x");
+                let reason = format!(
+                    "{text:?}: write odds like 10x or 2.5x, or like 1-2-3x with a multiple each \
+                     for 4 and 10, 5 and 9, and 6 and 8"
+                );
                 return Err(BadField { field: self.field(at, name), reason });
             };
+            // Casinos post 3-4-5x for what laid odds may win, but this rule limits their stake.
+            if name == "dont_odds" && odds == Rules::default().odds {
+                let reason = format!(
+                    "{text:?} could limit the win or the stake: write \"6x\" to win 3-4-5x, or \
+                     the stakes as {{\"four_ten\": \"3:1\", \"five_nine\": \"4:1\", \
+                     \"six_eight\": \"5:1\"}}"
+                );
+                return Err(BadField { field: self.field(at, name), reason });
+            }
             let value = |odds| serde_json::to_value(odds).expect("ratios are plain data");
             overrides.insert(name.into(), value(odds));
             if name == "odds" && !self.overrides.contains_key("dont_odds") {
@@ -449,18 +444,28 @@ mod tests {
             "sides": {"fire": {"pays": {"6": "500-for-1", "note": "only six points"}}},
             "vig": {"when": " Upfront"}, "max_seats": "8", "window_ms": 3e4, "exact_units": "true",
         }"#;
-        let (house, warnings) = House::parse_with_warnings(typed.as_bytes()).unwrap();
-        assert_eq!(house.rules("").unwrap(), House::read(plain.as_bytes()).unwrap());
-        assert_eq!(warnings, [""; 0]);
+        assert_eq!(House::read(typed.as_bytes()).unwrap(), House::read(plain.as_bytes()).unwrap());
     }
 
     #[test]
-    fn repeated_key_keeps_its_last_value_with_a_warning() {
-        let file = br#"{"field": {"twelve": "2:1"}, "field": {"two": "1:1"}}"#;
-        let (house, warnings) = House::parse_with_warnings(file).unwrap();
-        assert_eq!(Ok(house), House::parse(br#"{"field": {"two": "1:1"}}"#));
-        let [warning] = &warnings[..] else { panic!("{warnings:?}") };
-        assert!(warning.starts_with("field: this key is repeated"), "{warning}");
+    fn rules_with_two_meanings_are_refused() {
+        for (file, start) in [
+            (r#"{"field": {"twelve": "2:1"}, "field": {}}"#, "field: this key is repeated"),
+            (
+                r#"{"limits": {"line": {"max": 1.000}}}"#,
+                "limits.line.max: 1.000 could be 1 or 1000",
+            ),
+            (
+                r#"{"odds": "2 1/2x"}"#,
+                r#"odds: "2 1/2x": write odds like 10x or 2.5x, or like 1-2-3x"#,
+            ),
+            (r#"{"odds": 123}"#, r#"odds: "123": write odds like"#),
+            (r#"{"dont_odds": "345x"}"#, r#"dont_odds: "345x" could limit the win or the stake"#),
+            ("/* not yet\n{}", "this comment is not closed"),
+        ] {
+            let error = House::read(file.as_bytes()).unwrap_err().to_string();
+            assert!(error.starts_with(start), "{error}");
+        }
     }
 
     #[test]

@@ -14,9 +14,6 @@ extern crate alloc;
 extern crate std;
 
 mod account;
-#[cfg(feature = "std")]
-#[doc(hidden)]
-pub mod ambiguity;
 mod bluetooth;
 mod cause;
 mod change;

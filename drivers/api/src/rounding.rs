@@ -2,14 +2,15 @@
 //!
 //! JavaScript and jq 1.6 read every JSON number as an `f64`, which is exact only below 2^53. They
 //! write it back with the fewest digits that identify it, padded with zeros. A rounded integer is
-//! therefore recognizable, but cannot be told from one that had these digits to begin with.
+//! therefore recognizable, but cannot be told from one that had these digits to begin with. So
+//! an integer is read as it is written, and output quotes those that would not survive.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
 use serde::ser::Error as _;
 use serde::{Serialize, Serializer};
-use serde_json::{Map, Number, Value};
+use serde_json::{Number, Value};
 
 /// The smallest integer that is the rounded form of another.
 const INEXACT: u64 = 1 << 53;
@@ -55,41 +56,6 @@ fn quote(name: &str, value: &mut Value) -> bool {
         }
         _ => false,
     }
-}
-
-/// Like [`warning`], for the text of a request or of an object in a hand file.
-#[doc(hidden)]
-pub fn warning_in(json: &[u8]) -> Option<String> {
-    // Few texts have a number that long, so most need not be parsed again.
-    let digits = INEXACT.ilog10() as usize + 1;
-    json.split(|byte| !byte.is_ascii_digit()).find(|number| number.len() >= digits)?;
-    warning("", &serde_json::from_slice(json).ok()?)
-}
-
-/// Returns a warning about the first number of chips in the house rules `rules` that looks rounded.
-/// Such a number is used as written. `at` is the path of the rules, for the message.
-#[doc(hidden)]
-pub fn warning(at: &str, rules: &Map<String, Value>) -> Option<String> {
-    rules.iter().find_map(|(name, value)| {
-        let path = || if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
-        match value {
-            Value::Object(fields) => warning(&path(), fields),
-            Value::Array(items) => items.iter().enumerate().find_map(|(index, item)| {
-                warning(&format!("{}[{index}]", path()), item.as_object()?)
-            }),
-            Value::Number(number) if is_chips(name) => {
-                let whole = number.as_u64()?;
-                (may_be_rounded(number) && !is_round(whole)).then(|| {
-                    format!(
-                        "{}: {whole} is used as written, but may have been rounded by JavaScript \
-                         or jq: write the exact number as a string",
-                        path()
-                    )
-                })
-            }
-            _ => None,
-        }
-    })
 }
 
 /// Restores the rounded "unlimited" in the house rule `name`. Fails, with the path of the rule, if
@@ -142,22 +108,27 @@ mod tests {
         (u64::MAX, "18446744073709552000"),
     ];
 
-    /// Returns the limit that a rules file with `json` sets, and whether it causes a warning.
-    fn read_limit(json: &str) -> Result<(u64, bool), String> {
+    /// Returns the limit that a rules file with `json` sets.
+    fn read_limit(json: &str) -> Result<u64, String> {
         let file = format!(r#"{{"limits":{{"line":{{"max_win":{json}}}}}}}"#);
-        let house = House::parse(file.as_bytes()).map_err(|error| error.to_string())?;
-        let rules = house.rules("").map_err(|error| error.to_string())?;
-        Ok((rules.limits.line.max_win.0, house.warning("").is_some()))
+        let rules = House::read(file.as_bytes()).map_err(|error| error.to_string())?;
+        Ok(rules.limits.line.max_win.0)
     }
 
     #[test]
-    fn limit_survives_javascript_or_causes_a_warning() {
-        for (exact, rounded) in THROUGH_JAVASCRIPT {
-            assert_eq!(read_limit(&exact.to_string()), Ok((exact, false)));
-            let (limit, warns) = read_limit(rounded).unwrap();
-            assert_eq!(warns, limit != exact, "{rounded}");
+    fn rounded_integers_are_recognized() {
+        for (exact, rounded) in THROUGH_JAVASCRIPT.into_iter().skip(1) {
+            assert!(may_be_rounded(&rounded.parse().unwrap()), "{rounded}");
+            assert_eq!(read_limit(&exact.to_string()), Ok(exact));
         }
-        assert_eq!(read_limit("1.8446744073709552e+19"), Ok((u64::MAX, false)));
+        assert!(!may_be_rounded(&THROUGH_JAVASCRIPT[0].0.into()));
+    }
+
+    #[test]
+    fn only_unlimited_survives_as_a_float() {
+        for unlimited in ["18446744073709552000", "1.8446744073709552e+19"] {
+            assert_eq!(read_limit(unlimited), Ok(u64::MAX));
+        }
         let error = read_limit("1e20").unwrap_err();
         assert!(error.starts_with("limits.line.max_win: 1e"), "{error}");
         assert!(error.contains("looks rounded"), "{error}");
@@ -165,34 +136,10 @@ mod tests {
 
     #[test]
     fn every_integer_limit_is_used_as_written() {
-        for (limit, warns) in [
-            (INEXACT - 1, false),
-            (INEXACT, true),
-            (INEXACT + 1, false),
-            (INEXACT + 2, true),
-            (9_999_999_999_999_998, true),
-            (10_u64.pow(16), false),
-            (1 << 54, true),
-            (1 << 63, false),
-            (9_223_372_036_854_776_000, true),
-            (u64::MAX - 1, false),
-        ] {
-            assert_eq!(read_limit(&limit.to_string()), Ok((limit, warns)));
-            assert_eq!(read_limit(&format!("\"{limit}\"")), Ok((limit, false)));
+        for limit in [INEXACT - 1, INEXACT, INEXACT + 1, 9_223_372_036_854_776_000, u64::MAX - 1] {
+            assert_eq!(read_limit(&limit.to_string()), Ok(limit));
+            assert_eq!(read_limit(&format!("\"{limit}\"")), Ok(limit));
         }
-    }
-
-    #[test]
-    fn any_amount_that_looks_rounded_causes_a_warning() {
-        let path =
-            |json: String| Some(String::from(warning_in(json.as_bytes())?.split_once(':')?.0));
-        let transfer = |amount| path(format!(r#"{{"operation":{{"amount":{amount}}}}}"#));
-        assert_eq!(transfer("9007199254740992").as_deref(), Some("operation.amount"));
-        for exact in ["9007199254740991", "9007199254740993", "\"9007199254740992\""] {
-            assert_eq!(transfer(exact), None, "{exact}");
-        }
-        let step = path(format!(r#"{{"do":[{{}},{{"amount":{INEXACT}}}]}}"#));
-        assert_eq!(step.as_deref(), Some("do[1].amount"));
     }
 
     #[test]

@@ -4,7 +4,6 @@
 
 mod document;
 mod keys;
-mod warnings;
 
 use alloc::format;
 use alloc::string::String;
@@ -14,14 +13,9 @@ use std::io::{self, BufRead, Read as _};
 
 use serde_json::Value;
 
-#[doc(hidden)]
-pub use document::Document;
 pub use document::single_value;
 pub(crate) use keys::is_note;
-pub use keys::{blank_notes, repeated_key_warning};
-use warnings::Warnings;
-#[doc(hidden)]
-pub use warnings::ambiguities;
+pub use keys::{blank_notes, check, grouped_decimal};
 
 /// The most bytes that are skipped between two values, so that an endless input is refused.
 const GAP_BYTES: usize = 4 << 20;
@@ -41,7 +35,6 @@ pub struct Values<R> {
     rest: RestOfLine,
     /// Whether the input was refused as a whole.
     is_refused: bool,
-    warnings: Option<Warnings>,
 }
 
 /// The meaning of the rest of the current line, between values.
@@ -50,7 +43,7 @@ enum RestOfLine {
     Values,
     /// A line comment, or part of a value that is too long.
     Ignored,
-    /// Text after a fence or a block comment. It is ignored too, but could be meant as a value.
+    /// Text after a fence or a block comment, which is ignored up to the next object.
     Prose,
 }
 
@@ -67,20 +60,7 @@ impl<R: BufRead> Values<R> {
     pub fn new(input: R, max_bytes: usize) -> io::Result<Self> {
         let input = Decoded::new(input)?;
         let rest = RestOfLine::Values;
-        Ok(Self { input, line: 1, list: None, max_bytes, rest, is_refused: false, warnings: None })
-    }
-
-    /// Makes the reader look for ambiguous text.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_warnings(self) -> Self {
-        Self { warnings: Some(Warnings::default()), ..self }
-    }
-
-    /// Returns the warnings since the last call. Each starts with its line.
-    #[doc(hidden)]
-    pub fn take_warnings(&mut self) -> Vec<String> {
-        self.warnings.as_mut().map(Warnings::take).unwrap_or_default()
+        Ok(Self { input, line: 1, list: None, max_bytes, rest, is_refused: false })
     }
 
     /// Reads the next value, or returns `None` at the end of the input. Binary data, or megabytes
@@ -93,7 +73,6 @@ impl<R: BufRead> Values<R> {
         loop {
             match self.input.peek()? {
                 None => {
-                    self.check(Warnings::end_line);
                     let cut = "the array that starts here is not closed: the file is incomplete";
                     return Ok(self.list.take().map(|line| Piece { line, text: Err(cut.into()) }));
                 }
@@ -102,7 +81,6 @@ impl<R: BufRead> Values<R> {
                     return Ok(Some(self.refuse("no JSON value in 4 MiB: check the file name")));
                 }
                 Some(b'\n' | b'\r') => {
-                    self.check(Warnings::end_line);
                     self.rest = RestOfLine::Values;
                 }
                 Some(_) if self.rest == RestOfLine::Ignored => {}
@@ -110,55 +88,35 @@ impl<R: BufRead> Values<R> {
                     self.rest = RestOfLine::Ignored;
                     continue;
                 }
-                Some(byte) if self.rest == RestOfLine::Prose => self.check(|it, _| it.skip(byte)),
                 Some(b'[') if self.list.is_none() => self.list = Some(self.line),
                 Some(b']') if self.list.is_some() => self.list = None,
                 Some(b'/') if self.block_comment()?.is_some() => {
-                    self.rest = self.after_comment()?;
+                    self.rest = RestOfLine::Prose;
                     continue;
                 }
                 Some(b'/') if self.input.eat(&["/*"])? => {
-                    self.check(Warnings::unclosed_comment);
-                    self.rest = RestOfLine::Ignored;
-                    continue;
+                    let unclosed = "this comment is not closed: end it with */, or write // to \
+                                    leave out one line";
+                    return Ok(Some(self.refuse(unclosed)));
                 }
-                Some(b'/' | b'`' | b'~') if self.input.eat(&["/", "`", "~~~"])? => {
+                Some(b'`' | b'~') if self.input.eat(&["`", "~~~"])? => {
                     self.rest = RestOfLine::Prose;
                     continue;
                 }
                 Some(0x80..) if self.input.eat(&SPACES)? => continue,
                 Some(byte) if byte.is_ascii_whitespace() || byte == b',' => {}
+                Some(byte) if self.rest == RestOfLine::Prose && byte != b'{' => {}
                 Some(_) => break,
             }
             self.bump()?;
         }
         let line = self.line;
         let mut text = self.value()?;
-        self.check(|it, _| it.check_value(line, &text));
         blank_zero_decimals(&mut text);
         let fits = text.len() <= self.max_bytes;
         self.rest = if fits { RestOfLine::Values } else { RestOfLine::Ignored };
         let too_long = || format!("longer than {} bytes", self.max_bytes);
         Ok(Some(Piece { line, text: if fits { Ok(text) } else { Err(too_long()) } }))
-    }
-
-    /// Calls `check` with the current line, if warnings are wanted.
-    fn check(&mut self, check: impl FnOnce(&mut Warnings, u64)) {
-        if let Some(warnings) = &mut self.warnings {
-            check(warnings, self.line);
-        }
-    }
-
-    /// Skips the separators after a block comment. Prose after the comment belongs to it.
-    fn after_comment(&mut self) -> io::Result<RestOfLine> {
-        let end = self.input.position + GAP_BYTES as u64;
-        let separators: &[&str] =
-            if self.list.is_some() { &[" ", "\t", ","] } else { &[" ", "\t"] };
-        while self.input.position < end
-            && (self.input.eat(separators)? || self.input.eat(&SPACES)?)
-        {}
-        let is_prose = self.input.peek()?.is_some_and(|byte| !b"{[]/".contains(&byte));
-        Ok(if is_prose { RestOfLine::Prose } else { RestOfLine::Values })
     }
 
     /// Reads up to the bracket that closes the value, or to the end of the line if none is open.
@@ -251,7 +209,7 @@ impl<R: BufRead> Values<R> {
     }
 
     /// Reads a `/* … */` comment and returns a blank with the same lines. Reads nothing unless it
-    /// is closed before the next one opens: between values, a lone `/*` comments out one line.
+    /// is closed before the next one opens.
     fn block_comment(&mut self) -> io::Result<Option<Vec<u8>>> {
         if !self.input.eat(&["/*"])? {
             return Ok(None);
@@ -348,6 +306,7 @@ pub fn decoded(file: &[u8]) -> Vec<u8> {
 }
 
 /// Replaces an all-zero fraction, as in `10.0`, with spaces, which preserves column numbers.
+/// `1.000` stays, so that [`check`] refuses it.
 fn blank_zero_decimals(json: &mut [u8]) {
     let (mut in_string, mut is_escaped, mut at) = (false, false, 0);
     while at < json.len() {
@@ -361,7 +320,9 @@ fn blank_zero_decimals(json: &mut [u8]) {
             let zeros = json[at + 1..].iter().take_while(|digit| **digit == b'0').count();
             let end = at + 1 + zeros;
             let continues = json.get(end).is_some_and(|next| next.is_ascii_alphanumeric());
-            if zeros > 0 && !continues {
+            let digits = json[..at].iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+            let number = str::from_utf8(&json[at - digits..end]).expect("it is ASCII");
+            if zeros > 0 && !continues && grouped_decimal(number).is_none() {
                 json[at..end].fill(b' ');
             }
             at = end;
@@ -603,10 +564,24 @@ mod tests {
     }
 
     #[test]
-    fn loose_block_comment_between_values_ends_with_its_line() {
-        let lines = |file| values(file).into_iter().map(|(line, _)| line).collect::<Vec<_>>();
-        assert_eq!(lines(b"/* a\n{}\n/* b\n*/ {}\n/* c\n{}"), [2, 4, 6]);
-        assert_eq!(lines(b"/* --- */ first hand\n{}"), [2]);
+    fn object_after_a_comment_or_fence_is_read() {
+        for start in ["/* a */", "/* a */ then", "/* a */,", "/* a */ b /* {} */", "```json", "~~~"]
+        {
+            let file = format!("{start} {{\"a\": 1}}");
+            assert_eq!(values(file.as_bytes()), [(1, r#"{"a":1}"#.into())], "{file}");
+        }
+        for start in ["//", "#", "/* a */ #", "/* a */, //"] {
+            assert_eq!(values(format!("{start} {{}}").as_bytes()), [], "{start}");
+        }
+        assert_eq!(values(b"/* --- */ first hand\n{}"), [(2, "{}".into())]);
+        assert_eq!(values(b"[{} /* a */, {} /* b */ ,]").len(), 2);
+    }
+
+    #[test]
+    fn unclosed_comment_is_refused() {
+        let error =
+            "! this comment is not closed: end it with */, or write // to leave out one line";
+        assert_eq!(values(b"\n/* a\n{}\n/* b */ {}"), [(2, error.into())]);
     }
 
     #[test]

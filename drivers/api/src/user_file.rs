@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use crate::house::{self, BadField, field_name};
 use crate::parse_error::describe;
-use crate::saved_text::{Encoding, NOT_TEXT, Piece, Values, decoded};
+use crate::saved_text::{Encoding, NOT_TEXT, Piece, Values, check, decoded};
 
 /// A size limit that suits any text file written by hand.
 pub const TEXT_BYTES: usize = 1 << 20;
@@ -131,10 +131,11 @@ pub fn text(file: &[u8]) -> io::Result<String> {
     Ok(text)
 }
 
-/// Parses one JSON value in any encoding, such as the body of a request. An error names the invalid
-/// field and its position.
+/// Parses one JSON value in any encoding, such as the body of a request. It must pass [`check`].
+/// An error names the invalid field and its position.
 pub fn json<T: DeserializeOwned>(file: &[u8]) -> Result<T, String> {
     let text = Zeroizing::new(decoded(file));
+    check(&text).map_err(|(bad, _)| bad.to_string())?;
     let mut json = serde_json::Deserializer::from_slice(&text);
     let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
         BadField { field: field_name(error.path()), reason: describe(error.inner()) }.to_string()

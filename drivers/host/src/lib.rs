@@ -49,7 +49,7 @@ pub mod runtime;
 pub mod sys;
 
 #[doc(hidden)]
-pub use bitcraps_api::{ambiguity, duration, output_file};
+pub use bitcraps_api::{duration, output_file};
 pub use bitcraps_api::{gateway, link, parse_error, user_file, user_text};
 pub use bitcraps_store::Identity;
 pub use compat::*;

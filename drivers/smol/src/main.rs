@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_signal::{Signal, Signals};
-use bitcraps_host::config::{LoadedSettings, Settings};
+use bitcraps_host::config::{Problems, Settings, Source};
 use bitcraps_host::data_dir::{DataDir, read_genesis};
 use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
@@ -44,29 +44,9 @@ fn run() -> anyhow::Result<()> {
         // Variables that are not valid UTF-8 are not settings.
         Some((name.into_string().ok()?, value.into_string().ok()?))
     });
-    let LoadedSettings { settings: mut config, warnings, .. } = Settings::load(flags, variables)?;
+    let mut config = Settings::load(flags, variables)?.settings;
+    check_supported(&config.for_start())?;
     log::init_queued(&config, None)?;
-    for warning in &warnings {
-        print_stderr(&format!("warning: {warning}"));
-    }
-    if config.api.value.is_some() || config.backup.value.is_some() {
-        print_stderr("warning: this program ignores `api` and `backup`; use bitcraps");
-    }
-    if config.monitor.value.is_some() {
-        print_stderr("warning: this program does not serve health and metrics; use bitcraps");
-    }
-    if config.web.value.is_some() {
-        print_stderr("warning: this program does not serve the web page; use bitcraps");
-    }
-    if config.max_games.value.is_some() {
-        print_stderr("warning: this program ignores `max_games`; use bitcraps");
-    }
-    if !config.plugins.value.is_empty() {
-        print_stderr("warning: this program does not run plugins; use bitcraps");
-    }
-    if config.bluetooth.value {
-        print_stderr("warning: this program does not support Bluetooth");
-    }
     config.remember_flags()?;
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = genesis {
@@ -87,6 +67,31 @@ fn run() -> anyhow::Result<()> {
     let executor = Arc::new(Executor::new());
     let serving = serve(&executor, &config, passphrase.as_ref(), accept_lost_journal);
     smol::block_on(executor.run(serving))
+}
+
+/// Refuses the settings that only `bitcraps` implements. A profile's defaults ask for nothing.
+fn check_supported(config: &Settings) -> Result<(), Problems> {
+    let Settings { api, backup, bluetooth, found, max_games, monitor, plugins, via, web, .. } =
+        config;
+    let settings = [
+        ("api", api.value.is_some(), &api.source),
+        ("backup", backup.value.is_some(), &backup.source),
+        ("bluetooth", bluetooth.value, &bluetooth.source),
+        ("found", !found.value.is_empty(), &found.source),
+        ("max_games", max_games.value.is_some(), &max_games.source),
+        ("monitor", monitor.value.is_some(), &monitor.source),
+        ("plugin", plugins.value.iter().any(|plugin| plugin.enabled), &plugins.source),
+        ("via", via.value.as_ref().is_some_and(|gateways| !gateways.is_empty()), &via.source),
+        ("web", web.value.is_some(), &web.source),
+    ];
+    let problems: Vec<String> = settings
+        .into_iter()
+        .filter(|(_, is_set, source)| *is_set && **source != Source::Default)
+        .map(|(name, _, source)| {
+            format!("{name}: not supported by bitcraps-smol; remove it, or use bitcraps ({source})")
+        })
+        .collect();
+    if problems.is_empty() { Ok(()) } else { Err(Problems { problems }) }
 }
 
 /// Returns the passphrase if the identity is sealed or does not exist yet.

@@ -35,3 +35,16 @@ fn usage_errors_and_a_missing_network_exit_with_2() {
         assert_eq!(output.status.code(), Some(2), "{arguments:?}: {error}");
     }
 }
+
+#[test]
+fn setting_that_only_bitcraps_implements_is_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("settings.toml");
+    std::fs::write(&file, "profile = 'server'\nbackup = '/backups'").unwrap();
+    let output = smol(&["node", "--config", file.to_str().unwrap()]);
+    let expected = format!(
+        "error: backup: not supported by bitcraps-smol; remove it, or use bitcraps (in {})\n",
+        file.display()
+    );
+    assert_eq!((output.status.code(), output.stderr), (Some(2), expected.into_bytes()));
+}

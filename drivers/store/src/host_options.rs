@@ -6,11 +6,16 @@
 //!
 //! The file has a line for each option: `--flag`, `--flag=value`, or `=name` for the game's name.
 
+use bitcraps_protocol::craps::spoken::odds_multiples;
+
 use crate::data_dir::layout::{HOST_OPTIONS, HOST_RULES};
 use crate::data_dir::{DataDir, DataDirError};
 
 /// The value of `--rules` that stands for the data directory's copy of a rules file, and its name.
 pub const RULES_COPY: &str = HOST_RULES;
+
+/// The settings that no longer exist, stored by 0.8.0 here or in `bitcraps.toml`. Both still open.
+pub const RETIRED_SETTINGS: [&str; 3] = ["first_rules", "strict_idempotency", "withdraw_invalid"];
 
 /// The flags that are never stored, nor read from a file.
 const OMITTED: [&[&str]; 5] = [
@@ -115,14 +120,35 @@ fn upgrade(mut options: Vec<HostOption>) -> Vec<HostOption> {
     options.retain(|option| match option.flag.as_str() {
         "fair" => false,
         "rolls" | "rebuys" => !is_tournament,
-        _ => true,
+        flag => !RETIRED_SETTINGS.contains(&&*flag.replace('-', "_")),
     });
-    for option in options.iter_mut().filter(|option| option.flag == "expires") {
-        if let Some(seconds) = option.value.as_ref().and_then(|it| it.trim().parse::<u64>().ok()) {
-            option.value = Some(format!("{seconds}s"));
+    for HostOption { flag, value } in &mut options {
+        let Some(value) = value else { continue };
+        let upgraded = match flag.as_str() {
+            "expires" | "session-timeout" | "backup-every" => {
+                value.trim().parse().ok().map(|seconds: u64| format!("{seconds}s"))
+            }
+            "odds" => listed_odds(value),
+            _ => None,
+        };
+        if let Some(upgraded) = upgraded {
+            *value = upgraded;
         }
     }
     options
+}
+
+/// Spells out the three multiples that 0.8.0 took from `123x` or `2 1/2x`.
+fn listed_odds(text: &str) -> Option<String> {
+    if odds_multiples(text).is_some() || text.contains(['.', '½']) {
+        return None;
+    }
+    let digits = text.split(|symbol: char| !symbol.is_ascii_digit());
+    match digits.filter_map(|part| part.parse().ok()).collect::<Vec<u32>>()[..] {
+        [all] => Some(format!("{all}-{all}-{all}x")),
+        [four, five, six] => Some(format!("{four}-{five}-{six}x")),
+        _ => None,
+    }
 }
 
 /// Replaces the stored options with those of `options` that are repeatable.
@@ -184,6 +210,10 @@ mod tests {
             ("--tournament=4\n--fair\n--rebuys=1\n--private\n", "--tournament=4"),
             ("--tournament=8\n=3\n", "3 --tournament=8"),
             ("--rolls=50\n--expires=2d\n", "--rolls 50 --expires 2d"),
+            ("--strict-idempotency=on\n--withdraw-invalid=on\n--lobby\n", "--lobby"),
+            ("--backup-every=5\n--odds=2 1/2x\n", "--backup-every 5s --odds 2-1-2x"),
+            ("--odds=123x\n", "--odds 123-123-123x"),
+            ("--odds=2.5x\n", "--odds 2.5x"),
         ] {
             data_dir.write(HOST_OPTIONS, file.as_bytes()).unwrap();
             assert_eq!(stored(&data_dir).join(" "), expected);

@@ -48,7 +48,7 @@ impl Mistake {
     pub const fn reason(self) -> &'static str {
         match self {
             Self::Escaped => "contains a control character",
-            Self::Remote => "looks like the address of a server, but is read as a local path",
+            Self::Remote => "looks like the address of a server, and not like a local path",
             Self::Windows => {
                 "is a Windows path, which here is just a name in the working directory"
             }

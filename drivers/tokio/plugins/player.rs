@@ -17,7 +17,6 @@ use anyhow::Context as _;
 use bitcraps_host::api::{Code, Effect, OperationRequest};
 use bitcraps_host::strategy::simulation::{self, Plan};
 use bitcraps_host::strategy::{Order, Seated, Strategy};
-use bitcraps_host::user_file;
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::timeout;
@@ -33,13 +32,7 @@ async fn main() -> anyhow::Result<()> {
     let [strategy, table, bankroll] = &arguments[..] else {
         anyhow::bail!("usage: bitcraps-player STRATEGY TABLE CHIPS (run it as a node's plugin)");
     };
-    let strategy = match user_file::read_text(Path::new(strategy), Strategy::MAX_BYTES) {
-        Ok(text) => Strategy::parse(text.as_bytes()).with_context(|| strategy.clone())?,
-        Err(error) => Strategy::named(strategy).with_context(|| {
-            let names = Strategy::names().collect::<Vec<_>>().join(", ");
-            format!("{error}; give a file, or one of: {names}")
-        })?,
-    };
+    let strategy = Strategy::load(strategy).map_err(anyhow::Error::msg)?;
     let table = table.parse().context("TABLE must be a number")?;
     let bankroll = bankroll.parse().context("CHIPS must be a number")?;
     // The node starts the plugin in the directory that contains its socket.
@@ -49,15 +42,9 @@ async fn main() -> anyhow::Result<()> {
 }
 
 fn warn(strategy: &Strategy, rules: &Rules) {
-    for warning in strategy.warnings() {
-        log(&format!("warning: {warning}"));
-    }
     let plan = Plan { hands: TRIAL_HANDS, session: 50, bankroll: Chips::ZERO, seed: 1, threads: 1 };
     let warnings = match simulation::run(strategy, rules, &plan, |_| {}) {
-        Ok(report) => {
-            let new = report.warnings.iter().filter(|it| !strategy.warnings().contains(it));
-            new.map(ToString::to_string).collect()
-        }
+        Ok(report) => report.warnings.iter().map(ToString::to_string).collect(),
         Err(bad) => vec![bad.to_string()],
     };
     for warning in warnings {

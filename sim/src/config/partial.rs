@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_api::parse_error::describe;
-use bitcraps_api::saved_text::{Document, scalar};
+use bitcraps_api::saved_text::{scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
 use bitcraps_protocol::chain::rules;
@@ -175,9 +175,9 @@ fn parse(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
     if text.len() > TEXT_BYTES {
         return parse_large(text);
     }
-    let document = Document::read(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
-    let Document { json, mut warnings } =
-        document.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
+    let json = single_value(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
+    let json = json.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
+    let mut warnings = Vec::new();
     let value = serde_json::from_slice(&json).map_err(|error| anyhow!(describe(&error)));
     let value: Value = value.context("this is not JSON")?;
     if let Some(fields) = value.as_object().filter(|it| it.contains_key("config")) {
@@ -330,20 +330,11 @@ mod tests {
 
     #[test]
     fn parts_without_effect_cause_a_warning() {
-        let text = r#"{"nodes": 5, "nodes": 7, "disk": {"constant": {"micros": 7, "most": 9}}}"#;
+        let text = r#"{"nodes": 7, "disk": {"constant": {"micros": 7, "most": 9}}}"#;
         let partial = PartialConfig::from_json(text).unwrap();
         assert_eq!(partial.config.nodes, 7);
-        let [repeated, unknown] = &partial.warnings()[..] else { panic!("there are two") };
-        assert!(repeated.starts_with("nodes: this key is repeated"), "{repeated}");
+        let [unknown] = &partial.warnings()[..] else { panic!("there is one") };
         assert_eq!(unknown, "disk.constant.most: unknown field, ignored: remove it");
-    }
-
-    #[test]
-    fn dot_that_could_separate_thousands_causes_a_warning() {
-        let partial = PartialConfig::from_json(r#"{"faulty_ms": 5.000}"#).unwrap();
-        assert_eq!(partial.config.faulty_ms, 5);
-        let [warning] = &partial.warnings()[..] else { panic!("there is one") };
-        assert!(warning.starts_with(r#"line 1: faulty_ms: "5.000" is read as 5:"#), "{warning}");
     }
 
     #[test]

@@ -119,13 +119,13 @@ fn a_configuration_names_only_what_differs() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn an_empty_scenario_and_a_repeated_key_run_with_a_warning() {
+fn an_empty_scenario_runs_with_a_warning_and_a_repeated_key_is_refused() {
     let shell = Shell::new();
     shell.write("empty.toml", "# nothing yet");
     shell.expect(0, &format!("run empty.toml {SHORT}")).says("empty.toml: the scenario is empty");
     shell.write("twice.json", r#"{"nodes": 7, "nodes": 5}"#);
-    let ran = shell.expect(0, &format!("run --config twice.json {SHORT}"));
-    ran.says("twice.json: nodes: this key is repeated").says("5 validators");
+    let ran = shell.expect(2, &format!("run --config twice.json {SHORT}"));
+    ran.says("nodes: this key is repeated");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use bitcraps_protocol::craps::{Ratio, Rules, spoken};
+use bitcraps_protocol::craps::{PerNumber, Ratio, Rules, spoken};
 use serde_json::{Map, Value};
 
 use crate::rounding::is_chips;
@@ -92,8 +92,18 @@ pub(super) fn ratio(rule: &str, text: &str) -> Result<Ratio, String> {
         .ok_or_else(|| format!("{text:?} needs whole numbers above {}: round it", Ratio::MAX_TERM))
 }
 
+/// Parses one multiple for the odds on all numbers.
+pub(super) fn odds(text: &str) -> Option<PerNumber<Ratio>> {
+    let times = multiple(text)?;
+    match times.terms() {
+        // Its digits may be a list.
+        (whole, 1) => spoken::odds_multiples(&whole.to_string()),
+        _ => Some(PerNumber::all(times)),
+    }
+}
+
 /// Parses a multiple such as `2.5x`, `5` or `triple`.
-pub(super) fn multiple(text: &str) -> Option<Ratio> {
+fn multiple(text: &str) -> Option<Ratio> {
     let lower = text.to_lowercase();
     let times = match lower.trim().trim_start_matches("pays").trim_end_matches("odds").trim() {
         "single" => "1",

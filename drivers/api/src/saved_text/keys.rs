@@ -1,10 +1,14 @@
-//! The keys of JSON text: notes, which are removed, and repeated keys, which a parser would drop.
+//! What a JSON parser would lose: notes, which are removed, and repeated keys and numbers such as
+//! `1.000`, which are refused.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
+
+use crate::house::BadField;
+use crate::user_text;
 
 /// The keys that hold a note for the reader. Any other unknown key may be a misspelt one.
 const NOTES: [&str; 11] = [
@@ -64,56 +68,53 @@ fn note_end(json: &[u8], key: &Range<usize>) -> Option<usize> {
     is_valid.then_some(value.end)
 }
 
-/// Lists the keys at any depth whose value is neither an object nor a list, with its position.
-pub(super) fn members(json: &[u8]) -> impl Iterator<Item = (&[u8], Range<usize>)> {
-    let mut before = 0..0;
-    core::iter::from_fn(move || {
-        loop {
-            let current = token(json, before.end)?;
-            let key = core::mem::replace(&mut before, current.clone());
-            if json[current.start] == b':'
-                && let Some(key) = content(&json[key])
-            {
-                before = token(json, current.end)?;
-                if !b"{[".contains(&json[before.start]) {
-                    return Some((key, before.clone()));
-                }
-            }
-        }
-    })
-}
-
 /// An object or list that is open.
 enum Level {
     Object { seen: BTreeSet<String>, key: String },
     List { index: usize },
 }
 
-/// Returns a warning about the first key that occurs twice in one object of valid JSON.
-pub fn repeated_key_warning(json: &[u8]) -> Option<String> {
+/// Refuses JSON with two meanings: a key that occurs twice in one object, or a number such as
+/// `1.000`. An error has its line, from 1. Syntax errors are left to the parser.
+pub fn check(json: &[u8]) -> Result<(), (BadField, u64)> {
     let mut levels = Vec::new();
     let mut before = 0..0;
     while let Some(current) = token(json, before.end) {
+        let mut problem = None;
         match (json[current.start], levels.last_mut()) {
             (b'{', _) => levels.push(Level::Object { seen: BTreeSet::new(), key: String::new() }),
             (b'[', _) => levels.push(Level::List { index: 0 }),
             (b'}' | b']', _) => drop(levels.pop()),
             (b',', Some(Level::List { index })) => *index += 1,
             (b':', Some(Level::Object { seen, key })) => {
-                *key = serde_json::from_slice(&json[before]).ok()?;
+                let Ok(name) = serde_json::from_slice(&json[before]) else { break };
+                *key = name;
                 if !seen.insert(key.clone()) {
-                    return Some(format!(
-                        "{}: this key is repeated, and only its last value is used: write it once, \
-                         with all of its settings",
-                        crate::user_text::line(&path(&levels))
-                    ));
+                    problem = Some("this key is repeated: write it once, with all it sets".into());
                 }
+            }
+            (b'0'..=b'9', _) => {
+                problem = str::from_utf8(&json[current.clone()]).ok().and_then(grouped_decimal);
             }
             _ => {}
         }
+        if let Some(reason) = problem {
+            let line = json[..current.start].split(|byte| *byte == b'\n').count() as u64;
+            return Err((BadField { field: user_text::line(&path(&levels)), reason }, line));
+        }
         before = current;
     }
-    None
+    Ok(())
+}
+
+/// Returns the error for a number that is whole whether its dot starts decimals or separates
+/// thousands: `1.000`.
+pub fn grouped_decimal(number: &str) -> Option<String> {
+    let whole = number.strip_suffix(".000")?;
+    let is_grouped = (1..=3).contains(&whole.len())
+        && !whole.starts_with('0')
+        && whole.bytes().all(|byte| byte.is_ascii_digit());
+    is_grouped.then(|| format!("{number} could be {whole} or {whole}000: write it without the dot"))
 }
 
 fn path(levels: &[Level]) -> String {
@@ -185,11 +186,17 @@ mod tests {
 
     #[test]
     fn repeated_key_is_named_by_its_path() {
-        let path = |json: &str| {
-            Some(String::from(repeated_key_warning(json.as_bytes())?.split_once(':')?.0))
-        };
+        let path = |json: &str| check(json.as_bytes()).err().map(|(bad, _)| bad.field);
         assert_eq!(path(r#"{"a":{"b":1},"c":2,"\u0061":{}}"#).as_deref(), Some("a"));
         assert_eq!(path(r#"{"a":[{"b":1},{"b":[1,2],"b":1}]}"#).as_deref(), Some("a[1].b"));
         assert_eq!(path(r#"{"a":{"a":"a","b":1},"b":[{"b":"{:"},{"b":1}]}"#), None);
+    }
+
+    #[test]
+    fn dot_that_could_separate_thousands_is_refused() {
+        let reason = "500.000 could be 500 or 500000: write it without the dot".into();
+        let bad = BadField { field: "a[1].max".into(), reason };
+        assert_eq!(check(b"{\"a\": [1,\n{\"max\": 500.000}]}"), Err((bad, 2)));
+        assert_eq!(check(br#"[1000, 10.0, 10.00, 1.0000, 0.000, 1000.000, "1.000"]"#), Ok(()));
     }
 }

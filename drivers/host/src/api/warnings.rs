@@ -2,8 +2,6 @@
 //! does not read, or a time in the wrong unit. Released clients may send any of these, so they cause
 //! a warning and never an error. The checks are pure. They quote names and numbers, but no key.
 
-use bitcraps_api::ambiguity::read_as;
-
 use super::query_string::parameters;
 use super::{ApiRequest, Consistency, GroupRenewal, IdempotencyKey, OperationRequest};
 
@@ -129,6 +127,10 @@ fn since(request: &ApiRequest) -> Option<Warning> {
         ("Unix milliseconds, after the year 5000", "convert microseconds or nanoseconds")
     };
     Some(wrong_unit("since", ms, taken, advice))
+}
+
+fn read_as(text: &str, taken: &str, advice: &str) -> String {
+    bitcraps_api::user_text::line(&format!("{text:?} is read as {taken}: {advice}"))
 }
 
 fn wrong_unit(name: &str, value: u64, taken: &str, advice: &str) -> Warning {

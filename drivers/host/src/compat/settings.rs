@@ -165,7 +165,7 @@ pub fn explain(
     let (loaded, choices) = Settings::explain(flags, environment);
     let (choices, newer): (Vec<_>, Vec<_>) =
         choices.into_iter().partition(|choice| NAMES.contains(&choice.name.as_str()));
-    let loaded = loaded.map(|LoadedSettings { settings, mut warnings }| {
+    let loaded = loaded.map(|LoadedSettings { settings, ignored: mut warnings }| {
         // What a start finds in the data directory by itself is not lost.
         let without_file = Overrides {
             config: Some(PathBuf::new()),

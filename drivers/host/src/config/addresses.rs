@@ -1,12 +1,19 @@
-//! The zones of link-local peers, and warnings about patterns that cannot match.
+//! The zones of link-local peers, and the patterns of `allow` and `deny`.
 
 use std::cmp::Ordering;
 use std::net::{Ipv6Addr, SocketAddrV6};
 
-use super::{AddressRange, Settings};
+use bitcraps_protocol::mesh::Pattern;
+
+use super::{AddressRange, parse};
 
 /// The number of hexadecimal digits in a key.
 const KEY_DIGITS: usize = 64;
+/// The number of them that the log prints.
+const LOGGED_DIGITS: usize = 8;
+/// The maximum number of patterns in each of `allow` and `deny`. Every link is matched against
+/// all.
+const MAX_PATTERNS: usize = 256;
 
 /// Parses a link-local peer, such as `[fe80::1%eth0]:7711`, into its address and optional zone.
 pub(crate) fn link_local(peer: &str) -> Option<(SocketAddrV6, Option<&str>)> {
@@ -25,17 +32,29 @@ pub(crate) fn without_zone(peer: &str) -> String {
     link_local(peer).map_or_else(|| peer.to_owned(), |(address, _)| address.to_string())
 }
 
-/// Examines the patterns of `allow` and `deny`.
-pub(super) fn warnings(config: &Settings) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for (name, patterns) in [("allow", &config.allow), ("deny", &config.deny)] {
-        for pattern in patterns.value.iter().map(ToString::to_string) {
-            if let Some(problem) = problem(&pattern) {
-                warnings.push(format!("{name}: {pattern:?} {problem} ({})", patterns.source));
-            }
+/// Parses `deny`, in which a key may be shortened as the log prints it.
+pub(super) fn denied(mut items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> {
+    for item in &mut items {
+        if let Some(key) = item.strip_prefix("peer:")
+            && (LOGGED_DIGITS..KEY_DIGITS).contains(&key.len())
+            && key.bytes().all(|byte| byte.is_ascii_hexdigit())
+        {
+            item.push('*');
         }
     }
-    warnings
+    allowed(items)
+}
+
+/// Parses `allow`. A shortened key is refused, because anybody can make one that starts alike.
+pub(super) fn allowed(items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> {
+    if items.len() > MAX_PATTERNS {
+        return Err(vec![format!("more than {MAX_PATTERNS} patterns")]);
+    }
+    let patterns: Vec<Pattern> = parse::each(items)?;
+    let texts = patterns.iter().map(ToString::to_string);
+    let errors = texts.filter_map(|text| Some(format!("{text:?} {}", problem(&text)?)));
+    let errors: Vec<String> = errors.collect();
+    if errors.is_empty() { Ok(patterns) } else { Err(errors) }
 }
 
 /// Says why a pattern cannot match, and what to write instead.
@@ -44,7 +63,9 @@ fn problem(pattern: &str) -> Option<String> {
         let digits = key.bytes().filter(u8::is_ascii_hexdigit).count();
         let advice = match digits.cmp(&KEY_DIGITS) {
             Ordering::Less if !key.contains('*') => {
-                format!("write the whole key, or \"{pattern}*\" for all that start like this")
+                format!(
+                    "write the whole key, or \"{pattern}*\" for anybody whose key starts like this"
+                )
             }
             Ordering::Less | Ordering::Equal => return None,
             Ordering::Greater => "write one key per pattern".into(),
@@ -112,6 +133,14 @@ mod tests {
         for peer in ["[fe80::1%]:7", "[fe80::1%a b]:7", "[fe80::1%a]:0", "[fd00::1%a]:7", "a:7"] {
             assert_eq!(link_local(peer), None, "{peer}");
         }
+    }
+
+    #[test]
+    fn shortened_key_is_a_prefix_only_in_deny() {
+        let items = |text: &str| vec![text.to_owned()];
+        assert_eq!(denied(items("peer:1f0c9a2b")), Ok(vec!["peer:1f0c9a2b*".parse().unwrap()]));
+        assert!(allowed(items("peer:1f0c9a2b")).unwrap_err()[0].contains("write the whole key"));
+        assert!(denied(items("peer:1f")).is_err() && denied(items("address:10.0.0")).is_err());
     }
 
     #[test]

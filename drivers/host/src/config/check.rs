@@ -1,11 +1,12 @@
 //! Merges the layers, and collects each setting's value, source and errors.
 
+use std::fmt::Display;
 use std::path::PathBuf;
 
 use super::parse::hide_tokens;
 use super::plugin::PLUGIN;
 use super::profile::Defaults;
-use super::{Plugin, RawSettings, Settings, Source, Sourced, settings};
+use super::{Plugin, RawSettings, Settings, Source, Sourced, paths, settings};
 
 /// Validates the settings in `layers`; earlier layers take precedence. Returns the configuration
 /// or all errors, and the effective text of each setting, valid or not.
@@ -18,9 +19,10 @@ pub(super) fn choose(
     let defaults =
         profile.map_or(Some(Defaults::Desktop), |it| Defaults::named(&normalized(&it.value)));
     checker.layers.extend(defaults.map(|defaults| (Source::Default, defaults.layer())));
-    let config = settings::check(&mut checker, data_dir);
+    let mut config = settings::check(&mut checker, data_dir);
     let Checker { mut problems, chosen, .. } = checker;
-    if let Some(config) = &config {
+    if let Some(config) = &mut config {
+        problems.extend(paths::check(config));
         let Sourced { value: level, source } = &config.security;
         for what in level.unmet_by_settings(config) {
             problems.push(format!("security: {:?} requires {what} ({source})", level.name()));
@@ -48,16 +50,17 @@ pub(super) struct Checker {
 type Field<T> = fn(&RawSettings) -> &Option<T>;
 
 impl Checker {
-    pub(super) fn text<T>(
+    pub(super) fn text<T, E: Display>(
         &mut self,
         name: &'static str,
         field: Field<String>,
         default: &str,
-        parse: impl Fn(&str) -> Result<T, &'static str>,
+        parse: impl Fn(&str) -> Result<T, E>,
     ) -> Option<Sourced<T>> {
         let Sourced { value: mut text, source } = self.first_or(field, default.into());
         let mut parsed = parse(&text);
-        if let Err(reason) = parsed {
+        if let Err(reason) = &parsed {
+            let reason = reason.to_string();
             let normalized = normalized(&text);
             parsed = parse(&normalized);
             match parsed {
@@ -70,11 +73,11 @@ impl Checker {
     }
 
     /// A single value that is `None` if unset, empty or `false`.
-    pub(super) fn optional<T>(
+    pub(super) fn optional<T, E: Display>(
         &mut self,
         name: &'static str,
         field: Field<String>,
-        parse: impl Fn(&str) -> Result<T, &'static str>,
+        parse: impl Fn(&str) -> Result<T, E>,
     ) -> Option<Sourced<Option<T>>> {
         self.text(name, field, "", |text| (!text.is_empty()).then(|| parse(text)).transpose())
     }

@@ -19,8 +19,8 @@ pub fn settings(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let (file, variables) = text.split_once('\0').unwrap_or((text, ""));
     let config = match load(file, variables) {
-        Ok(LoadedSettings { settings: config, warnings }) => {
-            warnings.iter().for_each(|warning| assert_printable(warning));
+        Ok(LoadedSettings { settings: config, ignored }) => {
+            ignored.iter().for_each(|sentence| assert_printable(sentence));
             config
         }
         Err(error) => {
@@ -87,6 +87,7 @@ fn to_file(config: &Settings) -> String {
     let url =
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
+    let seconds = |time: std::time::Duration| format!("{}s", time.as_secs());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
     let settings: [(&str, Value); 40] = [
         ("profile", name(&config.profile.value)),
@@ -105,7 +106,7 @@ fn to_file(config: &Settings) -> String {
         ("chat", config.chat.value.into()),
         ("breaks", config.breaks.value.into()),
         ("backup", or(config.backup.value.as_ref(), "")),
-        ("backup_every", format!("{}s", config.backup_every.value.as_secs()).into()),
+        ("backup_every", seconds(config.backup_every.value).into()),
         ("history", name(&config.history.value)),
         ("light", config.light.value.into()),
         ("isolated", config.isolated.value.into()),
@@ -124,7 +125,7 @@ fn to_file(config: &Settings) -> String {
         ("strict_idempotency", config.strict_idempotency.value.into()),
         ("withdraw_invalid", config.withdraw_invalid.value.into()),
         ("max_games", or(config.max_games.value, OFF)),
-        ("session_timeout", or(config.session_timeout.value.map(|it| it.as_secs()), OFF)),
+        ("session_timeout", or(config.session_timeout.value.map(seconds), OFF)),
         ("max_bandwidth_mbps", or(config.max_bandwidth_mbps.value, OFF)),
         ("log", config.log.value.clone().into()),
         ("log_format", name(&config.log_format.value)),
@@ -162,9 +163,10 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         "[[plugin]]\nname = 'bot'\nrun = ['bot', '-v']\nrights = 'read, play'\nbudget = '1,000'\n\
          environment = { A = 'b' }\nenabled = false",
         "links = 8\0MAX_CONNECTIONS=9\nPORT=7000\nMOBILE_MODE=true\nDEBUG=1\nDB_PATH=~/a",
-        "\0CONFIG=a.toml\nDATA_DIR=/a\nEXCHANGE=off\nPEERS=a:1,b:2\nLISTN=off",
+        "\0CONFIG=a.toml\nDATA_DIR=/a\nEXCHANGE=off\nPEERS=a:1,b:2",
+        "\0LISTN=off",
         "lisen = 1",
-        "```toml\nHistory\u{a0}= “FULL” # it’s\nlog-format = ‘json’\nlog = 'warning'\n```",
+        "```toml\nHistory\u{a0}= “FULL” # it’s\nlog-format = ‘json’\nlog = 'Warn'\n```",
     ];
     texts.map(Vec::from).into()
 }

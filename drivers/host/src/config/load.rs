@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bitcraps_store::host_options::RETIRED_SETTINGS;
 use bitcraps_store::path_mistake::QUOTING_ADVICE;
 use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
+use toml::de::{DeTable, DeValue};
 
 use super::check::Chosen;
 use super::kubernetes::is_service_variable;
@@ -15,10 +17,10 @@ use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{
-    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, addresses, ambiguous, pasted,
-    paths, remembered, settings,
+    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, pasted, paths, remembered,
+    settings,
 };
-use bitcraps_api::{user_file, user_text};
+use bitcraps_api::{saved_text, user_file, user_text};
 
 const PREFIX: &str = "BITCRAPS_";
 const DATA_DIR: &str = "DATA_DIR";
@@ -37,15 +39,19 @@ const PASSPHRASE: &str = "PASSPHRASE";
 const PASSPHRASE_FILE: &str = "PASSPHRASE_FILE";
 /// Read by the store, in tests of power cuts.
 const DISK_TRACE: &str = "DISK_TRACE";
+/// The words that people append to a setting's name, as in `BACKUP_DIR` or `LOG_LEVEL`.
+const SUFFIXES: [&str; 10] =
+    ["ADDR", "ADDRESS", "DIR", "ENABLED", "FILE", "LEVEL", "LIST", "PATH", "PORT", "TARGET"];
+const RETIRED: &str = "this setting no longer exists";
 
-/// The loaded settings and any warnings.
+/// The loaded settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LoadedSettings {
     /// The settings.
     pub settings: Settings,
-    /// Warnings to print to standard error.
-    pub warnings: Vec<String>,
+    /// A sentence about each retired key of the file, and each variable that resembles no setting.
+    pub ignored: Vec<String>,
 }
 
 /// All errors in the settings.
@@ -53,8 +59,6 @@ pub struct LoadedSettings {
 pub struct Problems {
     /// The error messages. Each names the setting and its source.
     pub problems: Vec<String>,
-    /// Warnings to print to standard error.
-    pub warnings: Vec<String>,
 }
 
 /// The effective value of a setting and its source.
@@ -102,8 +106,8 @@ pub(super) fn explain_with(
     environment: impl IntoIterator<Item = (String, String)>,
     read: &dyn Fn(&Path) -> std::io::Result<String>,
 ) -> (Result<LoadedSettings, Problems>, Vec<Choice>) {
-    let mut problems = Vec::new();
-    let environment = Environment::read(environment);
+    let mut environment = Environment::read(environment);
+    let mut problems = std::mem::take(&mut environment.problems);
     let data_dir = first([
         (flags.without_data_dir.then(PathBuf::new), Source::Default),
         (flags.data_dir, Source::Flag),
@@ -116,6 +120,10 @@ pub(super) fn explain_with(
     });
     let home = environment.home.as_deref();
     expand_path("data-dir", &mut data_dir, home, &mut problems);
+    let text = data_dir.value.to_string_lossy();
+    if let Some(reason) = paths::mistake(&text) {
+        problems.push(format!("data-dir: {text:?} {reason} ({})", data_dir.source));
+    }
     let named = first([(flags.config, Source::Flag), (environment.config, Source::Environment)]);
     let named = named.map(|mut named| {
         expand_path("config", &mut named, home, &mut problems);
@@ -126,12 +134,12 @@ pub(super) fn explain_with(
         let value = if nowhere { PathBuf::new() } else { data_dir.value.join(FILE_NAME) };
         Sourced { value, source: Source::Default }
     });
-    let mut warnings = printable(&environment.warnings);
+    let mut ignored = environment.ignored;
     let from_file = if file.value.as_os_str().is_empty() {
         RawSettings::default()
     } else {
         let named = Some(file.source.clone()).filter(|source| *source != Source::Default);
-        read_file(read, &file.value, named, &mut problems, &mut warnings)
+        read_file(read, &file.value, named, &mut problems, &mut ignored)
     };
     let path = |name: &'static str, path: &Sourced<PathBuf>| Chosen {
         name,
@@ -146,15 +154,11 @@ pub(super) fn explain_with(
         (Source::File(file.value), from_file),
     ];
     let (checked, chosen) = remembered::choose(data_dir, &layers);
-    if checked.is_ok() {
-        warnings.extend(printable(&Vec::from_iter(chosen.iter().filter_map(ambiguous::setting))));
-    }
     let profile = chosen.iter().find(|it| it.name == "profile");
     let profile = profile.and_then(|it| Defaults::named(&it.value));
     let all = paths.into_iter().chain(chosen);
     let choices = all.map(|it| it.explained(profile, &environment.names)).collect();
     let checked = checked.map(|mut config| {
-        paths::apply_off(&mut config);
         expand_backup(&mut config.backup, home, &mut problems);
         if let Some(roots) = &mut config.via_roots.value {
             let mut path =
@@ -164,15 +168,15 @@ pub(super) fn explain_with(
         }
         config
     });
-    warnings.extend(checked.iter().flat_map(|config| printable(&paths::warnings(config))));
-    warnings.extend(checked.iter().flat_map(|config| printable(&addresses::warnings(config))));
     let loaded = match checked {
-        Ok(config) if problems.is_empty() => Ok(LoadedSettings { settings: config, warnings }),
-        Ok(_) => Err(Problems { problems: printable(&problems), warnings }),
+        Ok(config) if problems.is_empty() => {
+            Ok(LoadedSettings { settings: config, ignored: printable(&ignored) })
+        }
+        Ok(_) => Err(Problems { problems: printable(&problems) }),
         Err(mut more) => {
             more.iter_mut().for_each(|problem| name_variable(problem, &environment.names));
             problems.extend(more);
-            Err(Problems { problems: printable(&problems), warnings })
+            Err(Problems { problems: printable(&problems) })
         }
     };
     (loaded, choices)
@@ -260,7 +264,8 @@ struct Environment {
     own: BTreeSet<&'static str>,
     /// Settings set through an alias, with the alias.
     names: BTreeMap<&'static str, String>,
-    warnings: Vec<String>,
+    problems: Vec<String>,
+    ignored: Vec<String>,
 }
 
 impl Environment {
@@ -312,7 +317,11 @@ impl Environment {
                     self.names.remove(setting.name);
                     self.own.insert(setting.name);
                 }
-                None => self.warnings.push(unknown_variable(name)),
+                None => match misnamed(name) {
+                    Some(reason) => self.problems.push(format!("{PREFIX}{name}: {reason}")),
+                    // Tests and users' scripts have variables of their own.
+                    None => self.ignored.push(format!("{PREFIX}{name}: no such setting")),
+                },
             },
         }
     }
@@ -336,7 +345,7 @@ impl Environment {
         let is_on = match value.trim().to_lowercase().as_str() {
             "true" | "1" | "on" => true,
             "false" | "0" | "off" => false,
-            _ => return self.warnings.push(format!("{PREFIX}{name}: must be true or false")),
+            _ => return self.problems.push(format!("{PREFIX}{name}: must be true or false")),
         };
         if let Some(value) = meaning(is_on) {
             self.put_alias(name, setting, value.into());
@@ -344,7 +353,12 @@ impl Environment {
     }
 }
 
-fn unknown_variable(name: &str) -> String {
+/// Returns the error for an unknown variable, if it is meant as a setting.
+fn misnamed(name: &str) -> Option<String> {
+    let name = name.to_uppercase();
+    if RETIRED_SETTINGS.contains(&&*name.to_lowercase()) {
+        return Some(format!("{RETIRED}; delete the variable"));
+    }
     let settings = settings::all().map(|setting| setting.name.to_uppercase());
     let others = [
         DATA_DIR,
@@ -359,9 +373,17 @@ fn unknown_variable(name: &str) -> String {
     ];
     let others = others.map(Into::into);
     let known = settings.chain(others).collect::<Vec<String>>();
-    let hint = similar(name, known.iter().map(String::as_str));
-    let hint = hint.map_or(String::new(), |hint| format!("; did you mean {PREFIX}{hint}?"));
-    format!("{PREFIX}{name}: no such setting{hint}")
+    let is_meant = |known: &&String| {
+        // Two edits turn any short word into another.
+        let edits = if name.len() <= 4 { 1 } else { 2 };
+        let suffix = name.strip_prefix(*known).and_then(|rest| rest.strip_prefix('_'));
+        strsim::damerau_levenshtein(known, &name) <= edits
+            || suffix.is_some_and(|suffix| SUFFIXES.contains(&suffix))
+            || known.rsplit_once('_').is_some_and(|(start, _)| start == name)
+    };
+    let meant = known.iter().filter(is_meant);
+    let meant = meant.min_by_key(|known| strsim::damerau_levenshtein(known, &name))?;
+    Some(format!("no such setting; did you mean {PREFIX}{meant}?"))
 }
 
 /// Returns the known name closest to `name`, if within an edit distance of 2.
@@ -381,7 +403,7 @@ fn read_file(
     path: &Path,
     named: Option<Source>,
     problems: &mut Vec<String>,
-    warnings: &mut Vec<String>,
+    ignored: &mut Vec<String>,
 ) -> RawSettings {
     let mut layer = RawSettings::default();
     let text = match read(path) {
@@ -408,8 +430,8 @@ fn read_file(
             return layer;
         }
     };
-    for warning in ambiguous::decimals(&pasted::plain(&text)) {
-        warnings.push(user_text::line(&format!("{warning} (in {})", path.display())));
+    for problem in grouped_decimals(&pasted::plain(&text)) {
+        problems.push(format!("{problem} (in {})", path.display()));
     }
     let mut seen = BTreeSet::new();
     for (name, value) in table {
@@ -426,6 +448,10 @@ fn read_file(
             continue;
         }
         let Some(setting) = Setting::named(&name) else {
+            if RETIRED_SETTINGS.contains(&&*name) {
+                ignored.push(format!("{name}: {RETIRED}; the line can go (in {})", path.display()));
+                continue;
+            }
             let known = settings::all().map(|setting| setting.name).chain([PLUGIN]);
             let hint = similar(&name, known);
             let hint = hint.map_or(String::new(), |hint| format!("; did you mean {hint}?"));
@@ -438,6 +464,25 @@ fn read_file(
         }
     }
     layer
+}
+
+/// Returns the errors about numbers such as `1.000`, which cannot be told from 1 once parsed.
+fn grouped_decimals(file: &str) -> Vec<String> {
+    let Ok(root) = DeTable::parse(file) else { return Vec::new() };
+    let mut problems = Vec::new();
+    let mut pending: Vec<_> = root.get_ref().iter().collect();
+    while let Some((key, value)) = pending.pop() {
+        match value.get_ref() {
+            DeValue::Float(number) => {
+                let reason = saved_text::grouped_decimal(number.as_str());
+                problems.extend(reason.map(|reason| format!("{}: {reason}", key.get_ref())));
+            }
+            DeValue::Table(table) => pending.extend(table.iter()),
+            DeValue::Array(items) => pending.extend(items.iter().map(|item| (key, item))),
+            _ => {}
+        }
+    }
+    problems
 }
 
 pub(super) fn value_of(value: toml::Value) -> Result<Value, &'static str> {
@@ -473,9 +518,7 @@ fn first<T, const N: usize>(candidates: [(Option<T>, Source); N]) -> Option<Sour
 
 impl fmt::Display for Problems {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let warnings = self.warnings.iter().map(|warning| format!("warning: {warning}"));
-        let lines = self.problems.iter().cloned().chain(warnings).collect::<Vec<_>>();
-        formatter.write_str(&lines.join("\n"))
+        formatter.write_str(&self.problems.join("\n"))
     }
 }
 
@@ -562,11 +605,11 @@ mod tests {
         let flags = Overrides { layer, ..flags_in(&directory) };
         let environment =
             variables(&[("BITCRAPS_LISTEN", "nowhere"), ("BITCRAPS_LISTN", "nowhere")]);
-        let Problems { problems, warnings } = Settings::load(flags, environment).unwrap_err();
-        assert_eq!(warnings, ["BITCRAPS_LISTN: no such setting; did you mean BITCRAPS_LISTEN?"]);
+        let Problems { problems } = Settings::load(flags, environment).unwrap_err();
         assert_eq!(
             problems,
             [
+                "BITCRAPS_LISTN: no such setting; did you mean BITCRAPS_LISTEN?".into(),
                 format!("lisen: no such setting; did you mean listen? (in {path})"),
                 format!("log: must be one value or a list of values (in {path})"),
                 format!("peers: must be a list of strings (in {path})"),
@@ -653,26 +696,53 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_variable_is_a_warning_with_a_suggestion() {
-        let environment = variables(&[
-            ("HOME", "/home/player"),
-            ("BITCRAPS_PEER", "a:1"),
-            ("BITCRAPS_SOMETHING_ELSE", "1"),
-            ("BITCRAPS_PEERS", "a:1, b:2"),
-        ]);
-        let loaded = Settings::load(Overrides::default(), environment).unwrap();
-        assert_eq!(
-            loaded.warnings,
-            [
-                "BITCRAPS_PEER: no such setting; did you mean BITCRAPS_PEERS?",
-                "BITCRAPS_SOMETHING_ELSE: no such setting"
-            ]
-        );
-        assert_eq!(loaded.settings.peers.value, ["a:1", "b:2"]);
-        assert_eq!(
-            loaded.settings.data_dir.value,
-            PathBuf::from("/home/player/.local/share/bitcraps")
-        );
+    fn variable_that_resembles_a_setting_is_refused() {
+        let load = |name: &str| {
+            Settings::load(Overrides::without_data_dir(), [(format!("{PREFIX}{name}"), "1".into())])
+        };
+        for (name, meant) in [
+            ("PEER", "PEERS"),
+            ("BAKUP", "BACKUP"),
+            ("backup", "BACKUP"),
+            ("BACKUP_DIR", "BACKUP"),
+            ("LOG_LEVEL", "LOG"),
+            ("MAX_BANDWIDTH", "MAX_BANDWIDTH_MBPS"),
+            ("PASSPHASE", "PASSPHRASE"),
+        ] {
+            let expected =
+                format!("{PREFIX}{name}: no such setting; did you mean {PREFIX}{meant}?");
+            assert_eq!(load(name).unwrap_err().problems, [expected]);
+        }
+        let of_others = "ACTIONS COME_OUTS COMMIT DRAW EXHAUSTIVE MODEL_MISTAKEN MUTANT PAGE PYTHON \
+            REACHED RELEASED ROLLS S3_ADDRESS S3_SERVER SEED SERVE_MANUAL SHOTS SIM \
+            SIM_NETWORK_ONLY SUPERVISED TEST_NODE UPDATE_OPENAPI VM_SECONDS WEB_BUILT API_TOKEN \
+            BIN HOST VERSION";
+        for name in of_others.split_whitespace() {
+            assert_eq!(
+                load(name).expect(name).ignored,
+                [format!("{PREFIX}{name}: no such setting")]
+            );
+        }
+    }
+
+    #[test]
+    fn retired_setting_is_skipped_in_a_file_and_refused_as_a_variable() {
+        for name in RETIRED_SETTINGS {
+            let loaded = load_text(&format!("{name} = 'on'\nlinks = 7")).unwrap();
+            assert_eq!((loaded.settings.links.value, loaded.ignored.len()), (7, 1));
+            let variable = format!("{PREFIX}{}", name.to_uppercase());
+            let expected = format!("{variable}: {RETIRED}; delete the variable");
+            let loaded = Settings::load(Overrides::without_data_dir(), [(variable, "on".into())]);
+            assert_eq!(loaded.unwrap_err().problems, [expected]);
+        }
+    }
+
+    #[test]
+    fn variables_give_lists_and_the_default_data_directory() {
+        let environment = variables(&[("HOME", "/home/player"), ("BITCRAPS_PEERS", "a:1, b:2")]);
+        let settings = Settings::load(Overrides::default(), environment).unwrap().settings;
+        assert_eq!(settings.peers.value, ["a:1", "b:2"]);
+        assert_eq!(settings.data_dir.value, PathBuf::from("/home/player/.local/share/bitcraps"));
     }
 
     #[test]

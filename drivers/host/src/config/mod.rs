@@ -6,7 +6,6 @@
 //! [`Settings::embedded`].
 
 pub(crate) mod addresses;
-mod ambiguous;
 mod check;
 mod flag;
 #[cfg(any(test, feature = "fuzzing"))]

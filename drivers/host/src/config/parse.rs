@@ -11,15 +11,13 @@ use bitcraps_api::duration;
 use bitcraps_api::endpoint::is_endpoint;
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, TICKET_GATEWAYS};
 use bitcraps_protocol::chain::rules;
-use bitcraps_protocol::mesh::Pattern;
 use tracing_subscriber::EnvFilter;
 
 use super::OFF;
 use super::addresses::without_zone;
+use super::paths::{is_off, is_on};
 
-/// The maximum number of patterns in each of `allow` and `deny`. Every link is matched against
-/// all.
-const MAX_PATTERNS: usize = 256;
+const LOG_LEVELS: [&str; 6] = [OFF, "error", "warn", "info", "debug", "trace"];
 
 /// The relays of iroh's makers that `via = "public"` stands for, in North America and Europe.
 const PUBLIC_RELAYS: [&str; 2] = ["use1-1.relay.n0.iroh.link", "euc1-1.relay.n0.iroh.link"];
@@ -57,11 +55,17 @@ pub(super) fn limit<T: FromStr + PartialOrd>(
         .ok_or("is neither off nor a positive integer within this setting's range")
 }
 
-pub(super) fn duration_or_off(text: &str) -> Result<Option<Duration>, &'static str> {
-    match text {
-        OFF => Ok(None),
-        text => seconds(text).map(Some).ok_or("is neither a duration such as 3600 or 12h, nor off"),
+/// A [`duration()`], or `off`.
+pub(super) fn duration_or_off(text: &str, needs_unit: u64) -> Result<Option<Duration>, String> {
+    if text == OFF { Ok(None) } else { duration(text, needs_unit).map(Some) }
+}
+
+/// Like [`seconds`], but a bare number up to `needs_unit` could be meant as minutes or hours.
+pub(super) fn duration(text: &str, needs_unit: u64) -> Result<Duration, String> {
+    if let Some(count) = number(text.trim(), 1..=needs_unit) {
+        return Err(format!("needs a unit: write {count}s, {count}m or {count}h"));
     }
+    seconds(text).ok_or_else(|| "is not a duration such as 90s, 5m or 12h".into())
 }
 
 /// Parses a positive number of whole seconds, without a unit or with units: `90`, `1h30m`, `7d`.
@@ -95,8 +99,49 @@ fn socket_address(text: &str) -> Option<SocketAddr> {
     Some(address)
 }
 
-pub(super) fn log_filter(text: &str) -> Result<String, &'static str> {
-    EnvFilter::try_new(text).map(|_| text.to_owned()).map_err(|_| "is not a log filter")
+/// A log filter. To `EnvFilter`, any word but a level names a module, and hides all others.
+pub(super) fn log_filter(text: &str) -> Result<String, String> {
+    EnvFilter::try_new(text).map_err(|_| "is not a log filter")?;
+    let levels = LOG_LEVELS.join(", ");
+    // The commas of a filter on spans do not separate directives.
+    let directives = text.split(',').map(str::trim).filter(|part| !part.is_empty());
+    let directives: Vec<&str> = if text.contains('[') { vec![text] } else { directives.collect() };
+    if directives.is_empty() {
+        return Err(format!("is empty: write one of {levels}"));
+    }
+    for directive in directives.into_iter().filter(|directive| !directive.contains('[')) {
+        let target = directive.split('=').next().unwrap_or_default();
+        let is_level = LOG_LEVELS.iter().any(|level| directive.eq_ignore_ascii_case(level));
+        let is_module = target == "bitcraps" || target.contains(['_', ':']);
+        if target.contains('-') {
+            return Err(format!("names no module: write {}", target.replace('-', "_")));
+        }
+        if !is_level && !is_module && (target == directive || target == "level") {
+            return Err(format!(
+                "is not a level: write one of {levels}, or MODULE=debug for a module"
+            ));
+        }
+    }
+    Ok(text.to_owned())
+}
+
+/// The names of Bluetooth adapters; none for `all`.
+pub(super) fn adapters(items: Vec<String>) -> Result<Vec<String>, Vec<String>> {
+    if matches!(&items[..], [only] if only.eq_ignore_ascii_case("all")) {
+        return Ok(Vec::new());
+    }
+    // An adapter's name may be a number.
+    match items.iter().find(|item| is_keyword(item) && item.contains(char::is_alphabetic)) {
+        Some(word) => Err(vec![format!(
+            "{word:?} is not an adapter: write all, or names such as hci0, or set bluetooth to off"
+        )]),
+        None => Ok(items),
+    }
+}
+
+/// Whether a word is meant as a choice, and not as a name.
+fn is_keyword(word: &str) -> bool {
+    is_on(word) || is_off(word) || ["all", "auto", "default"].contains(&&*word.to_lowercase())
 }
 
 pub(super) fn endpoints(items: Vec<String>) -> Result<Vec<String>, Vec<String>> {
@@ -121,7 +166,7 @@ pub(super) fn peers(items: Vec<String>) -> Result<Vec<String>, Vec<String>> {
 
 /// Gateways, where `public` stands for iroh's public relays; `None` for `off`.
 pub(super) fn gateways(items: Vec<String>) -> Result<Option<Vec<Gateway>>, Vec<String>> {
-    if matches!(&items[..], [only] if only.eq_ignore_ascii_case(OFF)) {
+    if matches!(&items[..], [only] if is_off(only)) {
         return Ok(None);
     }
     let (mut gateways, mut errors) = (Vec::<Gateway>::new(), Vec::new());
@@ -131,7 +176,11 @@ pub(super) fn gateways(items: Vec<String>) -> Result<Option<Vec<Gateway>>, Vec<S
     });
     for item in expanded {
         match item.parse::<Gateway>() {
-            _ if item == OFF => errors.push("\"off\" cannot be combined with gateways".into()),
+            _ if is_off(item) => errors.push(format!("{item:?} cannot be combined with gateways")),
+            _ if is_keyword(item) => errors.push(format!(
+                "{item:?} names no gateway: write public for the public relays, or https://{item} \
+                 for a host of that name"
+            )),
             Ok(gateway) if gateways.iter().any(|it| it.is_same(&gateway)) => {
                 errors.push(format!("{item:?} is listed twice"));
             }
@@ -159,13 +208,6 @@ pub(super) fn hide_tokens(text: &str) -> String {
         }
     }
     hidden
-}
-
-pub(super) fn patterns(items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> {
-    if items.len() > MAX_PATTERNS {
-        return Err(vec![format!("more than {MAX_PATTERNS} patterns")]);
-    }
-    each(items)
 }
 
 pub(super) fn each<T: FromStr<Err: Display>>(items: Vec<String>) -> Result<Vec<T>, Vec<String>> {
@@ -199,7 +241,7 @@ mod tests {
     fn gateways_are_listed_public_or_off() {
         let parse = |text: &str| gateways(crate::config::layer::items(text));
         let hosts = |text| parse(text).unwrap().map(|all| format!("{all:?}"));
-        assert_eq!([hosts("off"), hosts("OFF")], [None, None]);
+        assert_eq!([hosts("off"), hosts("OFF"), hosts("none")], [None, None, None]);
         assert_eq!(hosts("Public"), hosts("public"));
         assert_eq!(hosts("").as_deref(), Some("[]"));
         assert_eq!(
@@ -210,6 +252,42 @@ mod tests {
         for invalid in ["off,a.org", "a.org,https://a.org/", "http://a.org", "a,b,c,public"] {
             assert_eq!(parse(invalid).unwrap_err().len(), 1, "{invalid}");
         }
+    }
+
+    #[test]
+    fn setting_with_two_meanings_is_refused_with_their_spellings() {
+        use crate::config::{Overrides, load::explain_with};
+
+        let load = |file: &str| explain_with(Overrides::in_dir("node"), [], &|_| Ok(file.into())).0;
+        for (file, advice) in [
+            ("log = 'verbose'", "write one of off, error, warn"),
+            ("log = 'warn,debgu'", "or MODULE=debug"),
+            ("log = 'level=debug'", "is not a level"),
+            ("log = 1", "is not a level"),
+            ("log = ''", "is empty"),
+            ("log = 'info,bitcraps-host=debug'", "write bitcraps_host"),
+            ("session_timeout = 30", "write 30s, 30m or 30h"),
+            ("backup_every = 5", "write 5s, 5m"),
+            ("via = 'on'", "write public for the public relays, or https://on"),
+            ("adapters = 'none'", "set bluetooth to off"),
+            ("max_bandwidth_mbps = 1.000", "could be 1 or 1000"),
+            ("[[plugin]]\nname = 'a'\nrun = 'a'\nrights = 'play'\nbudget = 5.000", "5 or 5000"),
+        ] {
+            let problems = load(file).expect_err(file).problems;
+            assert!(matches!(&problems[..], [only] if only.contains(advice)), "{problems:?}");
+        }
+        for file in [
+            "log = 'INFO'",
+            "log = 'warn,bitcraps=debug,h2=off'",
+            "log = 'bitcraps_host::runtime'",
+            "log = '[peer{a=1}]=debug'",
+            "session_timeout = 3600\nlisten_wait = 30\nbackup_every = '5s'",
+            "via = 'https://on'\nadapters = '0'",
+            "links = 10.0 # 1.000",
+        ] {
+            assert_eq!(load(file).err(), None, "{file}");
+        }
+        assert_eq!(load("adapters = 'all'").unwrap().settings.adapters.value, [""; 0]);
     }
 
     #[test]

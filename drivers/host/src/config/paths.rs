@@ -1,16 +1,20 @@
-//! Path settings that are valid, but probably do not name the intended place, or mean none.
+//! Path settings that the system would accept, but that mean no place or another one.
 
 use std::path::Path;
 
+use bitcraps_api::duration;
 use bitcraps_store::backup::location::Location;
 use bitcraps_store::path_mistake::Mistake;
 
-use super::{OFF, Security, Settings, Source};
+use super::{OFF, Settings, Source};
 
 /// The values that read as "off", in any case.
 const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
 /// Their opposites, which do not say where.
 const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
+/// The words that say when to back up, instead of where. `hourly` is not one: it was stored by
+/// 0.1.0 as a directory, whose backups are indeed hourly.
+const SCHEDULES: [&str; 6] = ["auto", "daily", "nightly", "weekly", "monthly", "never"];
 /// Plain and typographic quotation marks.
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
@@ -19,9 +23,7 @@ impl Settings {
     #[doc(hidden)]
     pub fn backup_location(&self) -> Option<Location> {
         let (path, source) = (self.backup.value.as_ref()?, &self.backup.source);
-        // The advice to store the full path would keep any stray quotes.
-        let is_stored = matches!(source, Source::File(_) | Source::Environment)
-            && stray_characters("backup", path, source).is_none();
+        let is_stored = matches!(source, Source::File(_) | Source::Environment);
         Location::new(path, is_stored, &self.data_dir.value)
     }
 
@@ -40,71 +42,69 @@ pub(super) fn is_on(text: &str) -> bool {
     ON_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Clears the paths that are turned off. Earlier releases took the word as a name, so it stays one
-/// if that path exists, or if the node could not start without it. For `backup`, which creates its
-/// directory, the synonyms of `off` stay names too.
-pub(super) fn apply_off(config: &mut Settings) {
-    let Settings { backup, via_roots, light, security, .. } = config;
-    via_roots.value.take_if(|path| is_off(&path.to_string_lossy()) && !path.is_file());
+/// Clears the paths that are turned off, and returns the errors about the others.
+pub(super) fn check(config: &mut Settings) -> Vec<String> {
+    let Settings { backup, via_roots, light, plugins, .. } = config;
     if backup.value.is_none() {
         // An empty value may be an unset shell variable, and must not forget the target.
         backup.source = Source::Default;
     }
-    let is_needed =
-        |path: &Path| path.is_dir() || path.is_symlink() || security.value >= Security::Production;
-    let is_switch = |text: &str| text.eq_ignore_ascii_case(OFF) && !is_needed(Path::new(text));
-    backup.value.take_if(|text| if light.value { is_off(text) } else { is_switch(text) });
-}
+    via_roots.value.take_if(|path| is_off(&path.to_string_lossy()) && !path.is_file());
+    backup.value.take_if(|text| is_off(text) && (light.value || !exists(text)));
 
-/// Warns of a `backup` that reads like a switch, but is used as a directory.
-fn switch_warning(config: &Settings) -> Option<String> {
-    let text = config.backup.value.as_ref()?;
-    let advice = if is_on(text) {
-        "; give the full path of one on another disk"
-    } else if !is_off(text) {
-        return None;
-    } else if config.security.value >= Security::Production {
-        ", because `security` requires backups; give a full path, or lower `security`"
-    } else if !text.eq_ignore_ascii_case(OFF) {
-        "; write off to turn backups off, or give its full path"
-    } else {
-        ", because it exists; rename it to turn backups off, or give its full path"
+    let mut problems = Vec::new();
+    let mut report = |name: &str, path: &str, source: &Source, reason: Option<String>| {
+        problems.extend(reason.map(|reason| format!("{name}: {path:?} {reason} ({source})")));
     };
-    Some(format!("backup: {text:?} is used as a directory{advice} ({})", config.backup.source))
-}
-
-/// Examines the text of every path. The [`Location`] of `backup` finds its other mistakes.
-pub(super) fn warnings(config: &Settings) -> Vec<String> {
-    let mut warnings = Vec::from_iter(switch_warning(config));
-    let backup = config.backup.value.as_deref();
-    warnings
-        .extend(backup.and_then(|path| stray_characters("backup", path, &config.backup.source)));
-    let mut check = |name: &str, path: &str, source: &Source, must_be_full: bool| {
-        if let Some(warning) = stray_characters(name, path, source) {
-            warnings.push(warning);
-        } else if let Some(it) =
-            Mistake::find(path).filter(|it| must_be_full || *it != Mistake::Relative)
-        {
-            warnings.push(format!("{name}: {path:?} {}; {} ({source})", it.reason(), it.advice()));
-        }
-    };
-    let Settings { data_dir, via_roots, plugins, .. } = config;
-    check("data-dir", &data_dir.value.to_string_lossy(), &data_dir.source, false);
-    if let Some(path) = &via_roots.value {
-        // The full path of a flag or variable is remembered.
-        let is_in_file = matches!(via_roots.source, Source::File(_));
-        check("via_roots", &path.to_string_lossy(), &via_roots.source, is_in_file);
+    if let Some(target) = backup.value.as_deref().filter(|target| !target.starts_with("s3://")) {
+        report("backup", target, &backup.source, keyword(target).or_else(|| mistake(target)));
+    }
+    if let Some(path) = via_roots.value.as_deref().map(Path::to_string_lossy) {
+        report("via_roots", &path, &via_roots.source, mistake(&path));
     }
     for plugin in plugins.value.iter().filter(|plugin| plugin.enabled) {
-        // A relative program is found in the plugin's own directory.
         let program = plugin.run.first().map_or("", String::as_str);
-        check(&format!("plugin {}: run", plugin.name), program, &plugins.source, false);
+        report(&format!("plugin {}: run", plugin.name), program, &plugins.source, mistake(program));
     }
-    warnings
+    problems
 }
 
-/// Warns of quotes or spaces around a path, which `docker run --env-file` and `cmd.exe` keep.
-fn stray_characters(name: &str, path: &str, source: &Source) -> Option<String> {
+/// Says why a backup target is not meant as a directory, and how to write either meaning.
+fn keyword(target: &str) -> Option<String> {
+    let word = target.trim().to_lowercase();
+    let is_interval = word.ends_with(char::is_alphabetic) && duration::seconds(&word).is_some();
+    let advice = if is_off(target) {
+        "could turn backups off, but is also a directory: rename that to turn them off"
+    } else if exists(target) {
+        return None;
+    } else if is_on(&word) || is_interval || SCHEDULES.contains(&&*word) {
+        "is not a place: write a full path or off, and the interval in backup_every"
+    } else {
+        return None;
+    };
+    Some(format!("{advice}; for a directory of this name, write ./{target}"))
+}
+
+/// Says why a path does not name the place that is meant, and what to write instead.
+pub(super) fn mistake(path: &str) -> Option<String> {
+    let reason = stray_characters(path).or_else(|| {
+        let mistake = Mistake::find(path).filter(|mistake| *mistake != Mistake::Relative)?;
+        Some(format!("{}; {}", mistake.reason(), mistake.advice()))
+    })?;
+    // Releases up to 0.8.0 used such a path, so it may hold a game or its backups.
+    if exists(path) {
+        let place = std::path::absolute(path).unwrap_or_else(|_| path.into());
+        return Some(format!("{reason}. First move your files there from {:?}", place.display()));
+    }
+    Some(reason)
+}
+
+fn exists(path: &str) -> bool {
+    Path::new(path).symlink_metadata().is_ok()
+}
+
+/// Finds quotes or spaces around a path, which `docker run --env-file` and `cmd.exe` keep.
+fn stray_characters(path: &str) -> Option<String> {
     let trimmed = path.trim_matches(' ');
     // A directory may follow the closing quote, as in the default under `XDG_DATA_HOME`.
     let unquoted = match trimmed.strip_prefix(QUOTES).and_then(|rest| rest.rsplit_once(QUOTES)) {
@@ -118,9 +118,7 @@ fn stray_characters(name: &str, path: &str, source: &Source) -> Option<String> {
     } else {
         format!("write {unquoted} without them")
     };
-    (unquoted != path).then(|| {
-        format!("{name}: the {stray} in `{path}` are part of the path; {advice} ({source})")
-    })
+    (unquoted != path).then(|| format!("has {stray} that would be part of the path; {advice}"))
 }
 
 #[cfg(test)]
@@ -135,10 +133,19 @@ mod tests {
     }
 
     #[test]
-    fn mistaken_paths_load_with_a_warning() {
+    fn mistaken_paths_are_refused() {
         let cases = [
             ("smb://nas/node", "", "data-dir: \"smb://nas/node\" looks like the address"),
-            ("node", "via_roots = 'roots.pem'", "via_roots: \"roots.pem\" depends on the working"),
+            ("node", "backup = 'smb://nas/a'", "backup: \"smb://nas/a\" looks like the address"),
+            ("node", "backup = '$HOME/a'", "backup: \"$HOME/a\" starts with a variable"),
+            ("node", "backup = 'Daily'", "backup: \"Daily\" is not a place"),
+            ("node", "backup = '6h'", "backup: \"6h\" is not a place"),
+            ("node", "backup = 'on'", "backup: \"on\" is not a place"),
+            (
+                "node",
+                "backup = 'off'\nsecurity = 'production'",
+                "security: \"production\" requires",
+            ),
             ("node", r#"via_roots = "D:\roots.pem""#, r#"via_roots: "D:\roots.pem" contains a"#),
             (
                 "node",
@@ -147,21 +154,21 @@ mod tests {
             ),
         ];
         for (data_dir, file, start) in cases {
-            let warnings = load(data_dir, file).unwrap().warnings;
-            assert!(matches!(&warnings[..], [only] if only.starts_with(start)), "{warnings:?}");
+            let problems = load(data_dir, file).unwrap_err().problems;
+            assert!(matches!(&problems[..], [only] if only.starts_with(start)), "{problems:?}");
         }
         let ordinary = "via_roots = '/roots.pem'\n[[plugin]]\nname = 'a'\nrun = ['./a']";
-        assert_eq!(load("node", ordinary).unwrap().warnings, [""; 0]);
+        for file in [ordinary, "backup = './daily'", "backup = 's3://a/b'", "backup = 'backups'"] {
+            assert_eq!(load("node", file).err(), None);
+        }
     }
 
     #[test]
-    fn quotes_and_spaces_around_a_path_cause_a_warning_with_the_right_form() {
-        let warnings = |name: &str, value: &str| {
+    fn quotes_and_spaces_around_a_path_are_refused_with_the_right_form() {
+        let problems = |name: &str, value: &str| {
             let variables = [("HOME".into(), "/home".into()), (name.into(), value.into())];
             let loaded = explain_with(Overrides::default(), variables, &|_| Ok(String::new())).0;
-            let LoadedSettings { settings, mut warnings } = loaded.unwrap();
-            warnings.extend(settings.backup_location().and_then(|it| it.relative_remark()));
-            warnings
+            loaded.err().map(|error| error.problems).unwrap_or_default()
         };
         for (name, value, advice) in [
             ("BITCRAPS_DATA_DIR", "\"/a b\"", "write /a b without"),
@@ -172,33 +179,29 @@ mod tests {
             ("BITCRAPS_BACKUP", "\"\"", "omit the setting"),
             ("BITCRAPS_VIA_ROOTS", "'/a.pem'", "write /a.pem without"),
         ] {
-            let warnings = warnings(name, value);
-            assert!(matches!(&warnings[..], [only] if only.contains(advice)), "{warnings:?}");
+            let problems = problems(name, value);
+            assert!(matches!(&problems[..], [only] if only.contains(advice)), "{problems:?}");
         }
         for path in ["/Sam's game", "/friends'", "'90s"] {
-            assert_eq!(warnings("BITCRAPS_DATA_DIR", path), [""; 0]);
+            assert_eq!(problems("BITCRAPS_DATA_DIR", path), [""; 0]);
         }
     }
 
     #[test]
-    fn switch_is_a_path_only_with_a_warning() {
-        for (file, target, is_off) in [
-            ("backup = 'off'", None, true),
-            ("backup = 'false'", Some("false"), false),
+    fn any_word_for_off_turns_a_path_off() {
+        for (file, is_off) in [
+            ("backup = 'off'", true),
+            ("backup = 'false'", true),
+            ("backup = 'None'", true),
+            ("backup = 'off'\nlight = true", true),
             // For every optional setting, TOML's `false` means unset.
-            ("backup = false", None, false),
-            ("backup = 'None'", Some("None"), false),
-            ("backup = 'off'\nlight = true", None, true),
-            ("backup = ''", None, false),
-            ("via_roots = 'off'", None, false),
-            ("backup = 'on'", Some("on"), false),
-            ("backup = 'off'\nsecurity = 'production'", Some("off"), false),
+            ("backup = false", false),
+            ("backup = ''", false),
+            ("via_roots = 'off'", false),
         ] {
-            let LoadedSettings { settings, warnings } = load("node", file).unwrap();
-            assert_eq!(settings.backup.value.as_deref(), target, "{file}");
+            let settings = load("node", file).unwrap().settings;
             assert_eq!(settings.is_backup_off(), is_off, "{file}");
-            assert_eq!(settings.via_roots.value, None);
-            assert_eq!(warnings.len(), usize::from(target.is_some()), "{warnings:?}");
+            assert_eq!((settings.backup.value, settings.via_roots.value), (None, None));
         }
     }
 

@@ -20,7 +20,7 @@ use super::layer::{self, Setting};
 use super::profile::Defaults;
 use super::{
     AddressRange, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat,
-    OFF, Plugin, Profile, Security, Sourced, parse, paths,
+    OFF, Plugin, Profile, Security, Sourced, addresses, parse, paths,
 };
 
 /// Defines the items that have a field or an entry for each row.
@@ -119,7 +119,7 @@ settings! {
 
     /// The time for which the `bitcraps` programs wait until the machine has the addresses to
     /// listen on. An embedded node does not wait.
-    listen_wait: Option<Duration> = text(OFF, parse::duration_or_off),
+    listen_wait: Option<Duration> = text(OFF, |text| parse::duration_or_off(text, 0)),
     Flag::new("TIME").help(
         "Wait this long, such as 60s, for this computer to get the addresses of --listen, --web \
          and --monitor. Then exit with 1 instead of 2, so that a supervisor retries [env: \
@@ -145,7 +145,7 @@ settings! {
     );
 
     /// A PEM file with further root certificates to trust for gateways.
-    via_roots: Option<PathBuf> = optional(|text| Ok(text.into())),
+    via_roots: Option<PathBuf> = optional(str::parse),
     Flag::new("FILE").help(
         "Also trust the root certificates in this PEM file for gateways. Remembered for later \
          starts, until `off` [env: BITCRAPS_VIA_ROOTS=]"
@@ -259,7 +259,7 @@ settings! {
     );
 
     /// The system names of the Bluetooth adapters to use; all adapters if empty.
-    adapters: Vec<String> = list(Ok),
+    adapters: Vec<String> = list(parse::adapters),
     Flag::new("NAME").help(
         "Bluetooth adapters to use, comma-separated [env: BITCRAPS_ADAPTERS=] [default: all]"
     );
@@ -289,7 +289,7 @@ settings! {
 
     /// Key and address patterns of peers that are always admitted and never banned, even if they
     /// match `deny`.
-    allow: Vec<Pattern> = list(parse::patterns),
+    allow: Vec<Pattern> = list(addresses::allowed),
     Flag::new("peer:HEX|address:HOST").help(
         "Peers and addresses to always accept and never ban, even if --deny matches them; \
          comma-separated, * is a wildcard, and HOST can be a range such as 10.0.0.0/8 \
@@ -297,9 +297,10 @@ settings! {
     );
 
     /// Key and address patterns of peers to reject.
-    deny: Vec<Pattern> = list(parse::patterns),
+    deny: Vec<Pattern> = list(addresses::denied),
     Flag::new("peer:HEX|address:HOST").help(
-        "Peers and addresses to reject; same syntax as --allow [env: BITCRAPS_DENY=]"
+        "Peers and addresses to reject; same syntax as --allow, or the start of a key as the log \
+         prints it [env: BITCRAPS_DENY=]"
     );
 
     /// The block retention policy.
@@ -330,8 +331,11 @@ settings! {
 
     /// The interval between incremental backups to `backup`; at most an hour, on which alerts rely.
     backup_every: Duration = text("1h", |text| {
-        let every = parse::seconds(text).filter(|every| every.as_secs() <= 60 * 60);
-        every.ok_or("is not a duration of up to an hour, such as 5m")
+        let every = parse::duration(text, 59)?;
+        if every > Duration::from_hours(1) {
+            return Err("is not a duration of up to an hour, such as 5m".to_owned());
+        }
+        Ok(every)
     }),
     Flag::new("TIME").help(
         "Time between incremental backups to --backup, up to 1h. With 5m, they are as recent as a \
@@ -392,7 +396,7 @@ settings! {
     );
 
     /// The maximum lifetime of an inbound connection. The peer may reconnect.
-    session_timeout: Option<Duration> = text(OFF, parse::duration_or_off),
+    session_timeout: Option<Duration> = text(OFF, |text| parse::duration_or_off(text, 120)),
     Flag::new("TIME").help(
         "Maximum lifetime of an inbound connection, such as 3600 or 12h; the peer can reconnect \
          [env: BITCRAPS_SESSION_TIMEOUT=] [default: off]"

@@ -12,7 +12,7 @@ use std::io::{self, BufRead, Write};
 
 use bitcraps_api::house::{BadField, House, parse};
 use bitcraps_api::rounding;
-use bitcraps_api::saved_text::{Piece, Values, blank_notes, repeated_key_warning};
+use bitcraps_api::saved_text::{Piece, Values, blank_notes, check};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::hand::{Action, ActionError, Hand, Step};
 use bitcraps_protocol::craps::{Chips, Dice, Round, Rules};
@@ -147,35 +147,23 @@ pub fn play(
     rules: &Rules,
     keep_going: bool,
 ) -> Result<Played, PlayError> {
-    play_with_warning(&mut input, &mut output, rules, keep_going, &mut drop)
+    play_lines(&mut input, &mut output, rules, keep_going)
 }
 
-/// Like [`play`], and calls `warn` for lines that are valid but may be mistakes: once each for a
-/// number that looks rounded, a repeated key in house rules, names that differ only in case, and
-/// each ambiguous text.
 // Not generic, so that it is optimised even if the caller's crate is not.
-pub fn play_with_warning(
+fn play_lines(
     input: &mut dyn BufRead,
     output: &mut dyn Write,
     rules: &Rules,
     keep_going: bool,
-    warn: &mut dyn FnMut(String),
 ) -> Result<Played, PlayError> {
-    let mut has_warned = [false; 3];
-    let mut player = Script {
-        rules,
-        hand: None,
-        names: Names::default(),
-        rounding_warning: None,
-        key_warning: None,
-    };
+    let mut player = Script { rules, hand: None, names: Names::default() };
     let mut played = Played::default();
-    let mut values = Values::new(input, LINE_BYTES as usize)?.with_warnings();
+    let mut values = Values::new(input, LINE_BYTES as usize)?;
     let mut stray_lines = 0;
     while stray_lines < MAX_STRAY_LINES
         && let Some(Piece { line: first, text }) = values.next_piece()?
     {
-        values.take_warnings().into_iter().for_each(&mut *warn);
         let is_object = text.as_ref().is_ok_and(|text| text.starts_with(b"{"));
         stray_lines = if is_object { 0 } else { stray_lines + 1 };
         let outcome = match text {
@@ -188,17 +176,6 @@ pub fn play_with_warning(
                 Err(bad("", other.err().unwrap_or_else(|| NOT_AN_OBJECT.into())).into())
             }
         };
-        let warnings = [
-            player.rounding_warning.take(),
-            player.key_warning.take(),
-            player.names.warning.take(),
-        ];
-        for (warning, has_warned) in warnings.into_iter().zip(&mut has_warned) {
-            if let Some(warning) = warning.filter(|_| !*has_warned) {
-                *has_warned = true;
-                warn(format!("line {first}: {warning}"));
-            }
-        }
         match outcome {
             Ok(()) => {}
             Err(Stop::Io(error)) => return Err(error.into()),
@@ -215,7 +192,6 @@ pub fn play_with_warning(
             }
         }
     }
-    values.take_warnings().into_iter().for_each(warn);
     output.flush()?;
     Ok(played)
 }
@@ -242,15 +218,12 @@ struct Script<'r> {
     rules: &'r Rules,
     hand: Option<Hand>,
     names: Names,
-    /// A warning about a number in the latest line.
-    rounding_warning: Option<String>,
-    /// A warning about a repeated key in the rules of the latest hand.
-    key_warning: Option<String>,
 }
 
 impl Script<'_> {
     fn line(&mut self, line: &[u8], output: &mut dyn Write, steps: &mut u64) -> Result<(), Stop> {
-        let parsed: Result<Line<TypedStep, TypedAction>, _> = parse(line);
+        let parsed: Result<Line<TypedStep, TypedAction>, _> =
+            check(line).and_then(|()| parse(line));
         let Line { table, round, rules, bankroll, bank, steps: script, actions, dice } =
             match parsed {
                 Ok(parsed) => parsed,
@@ -260,7 +233,6 @@ impl Script<'_> {
                     return Err(Stop::Bad(bad, line));
                 }
             };
-        self.rounding_warning = rounding::warning_in(line);
         let names_table = table.is_some() || round.is_some() || bank.is_some();
         let is_hand = names_table || rules.is_some() || bankroll.is_some() || script.is_some();
         let is_step = actions.is_some() || dice.is_some();
@@ -276,8 +248,6 @@ impl Script<'_> {
             (true, false) => {
                 self.hand = None;
                 self.names = Names::default();
-                // Outside of the rules, a repeated key is an error.
-                self.key_warning = rules.as_ref().and_then(|_| repeated_key_warning(line));
                 self.hand = Some(self.begin(rules, bankroll, bank)?);
                 script.unwrap_or_default()
             }
@@ -361,25 +331,6 @@ mod tests {
     }
 
     #[test]
-    fn limit_that_looks_rounded_warns_once_and_hides_no_other_warning() {
-        let hand = r#"{"bankroll":100,"rules":{"limits":{"line":{"max":9007199254740992}}}}"#;
-        let step = r#"{"do":[{"op":"stand","player":"Mira"},{"op":"stand","player":"mira"}]}"#;
-        let text = [hand, hand, step].join("\n");
-        let mut warnings = Vec::new();
-        let played = play_with_warning(
-            &mut text.as_bytes(),
-            &mut io::sink(),
-            &Rules::default(),
-            false,
-            &mut |warning| warnings.push(warning),
-        );
-        assert_eq!(played.unwrap(), Played { steps: 1, bad_lines: 0 });
-        let [limit, names] = &warnings[..] else { panic!("{warnings:?}") };
-        assert!(limit.starts_with("line 1: rules.limits.line.max: 9007199254740992 "), "{limit}");
-        assert!(names.starts_with(r#"line 3: "Mira" and "mira""#), "{names}");
-    }
-
-    #[test]
     fn each_step_outputs_one_line() {
         let text = r#"{"bankroll":100,"steps":[{"do":[{"op":"bet","bet":"pass","amount":10},
             {"op":"bet","bet":"place:6","amount":5},{"op":"bet","bet":"come","amount":200}],
@@ -452,22 +403,6 @@ mod tests {
         let expected = (result, answers.replace("anna", "安娜").replace("bert", "B B"));
         assert_eq!(hand(["安娜", "B B"]), expected);
         assert!(hand(["anna", " "]).0.unwrap_err().ends_with("1 to 64 bytes long"));
-    }
-
-    #[test]
-    fn names_that_differ_only_in_case_are_two_players_with_one_warning() {
-        let bet = |name| {
-            format!(r#"{{"do":[{{"op":"bet","bet":"field","amount":60,"player":"{name}"}}]}}"#)
-        };
-        let hand = [r#"{"bankroll":100}"#.into(), bet("Mira"), bet("MIRA"), bet("mira")].join("\n");
-        let mut output = Vec::new();
-        let mut warnings = Vec::new();
-        let warn = &mut |warning| warnings.push(warning);
-        play_with_warning(&mut hand.as_bytes(), &mut output, &Rules::default(), false, warn)
-            .unwrap();
-        assert_eq!(String::from_utf8(output).unwrap().matches(r#""accepted""#).count(), 3);
-        assert_eq!(warnings.len(), 1);
-        assert!(warnings[0].starts_with(r#"line 3: "Mira" and "MIRA" are two players"#));
     }
 
     #[test]
@@ -574,16 +509,29 @@ mod tests {
     }
 
     #[test]
-    fn repeated_rule_and_rounded_amount_each_warn() {
-        let text = r#"{"bankroll":100,"rules":{"odds":"2x","odds":"5x"}}
-            {"do":[{"op":"fund","amount":9007199254740992}]}"#;
-        let mut warnings = Vec::new();
-        let warn = &mut |warning: String| warnings.push(warning);
-        play_with_warning(&mut text.as_bytes(), &mut io::sink(), &Rules::default(), false, warn)
-            .unwrap();
-        let [key, amount] = &warnings[..] else { panic!("{warnings:?}") };
-        assert!(key.starts_with("line 1: rules.odds: this key is repeated"), "{key}");
-        assert!(amount.starts_with("line 2: do[0].amount: 9007199254740992 "), "{amount}");
+    fn line_with_two_meanings_is_refused() {
+        for (line, start) in [
+            (
+                r#"{"bankroll":9,"rules":{"odds":"2x","odds":"5x"}}"#,
+                "rules.odds: this key is repeated",
+            ),
+            (r#"{"do":[{"op":"fund","amount":1.000}]}"#, "do[0].amount: 1.000 could be 1 or 1000"),
+            (r#"{"do":[{"op":"bet","bet":"no 4","amount":41}]}"#, "do[0].bet: this could be a lay"),
+            (r#"{"dice":"2x3"}"#, "dice: write both faces, such as [2, 3] or [3, 3]"),
+            (
+                r#"{"do":[{"op":"stand","player":"Mira"},{"op":"stand","player":"MIRA"}]}"#,
+                r#"do[1].player: "Mira" and "MIRA" could be one player or two"#,
+            ),
+        ] {
+            let (result, answers) = played(&format!("{{\"bankroll\":99}}\n{line}"), false);
+            let error = result.unwrap_err();
+            assert!(
+                error.starts_with(&format!("line 2: {start}")) && answers.is_empty(),
+                "{error}"
+            );
+        }
+        let spoken = played(r#"{"bankroll":9} {"dice":"2 and 3"} {"dice":"(2, 3)"}"#, false);
+        assert_eq!(spoken.1.matches("[2,3]").count(), 2);
     }
 
     #[test]

@@ -17,8 +17,6 @@ pub(super) struct Names {
     known: BTreeMap<String, Name>,
     /// The first spelling of each name, by its lower case.
     spellings: BTreeMap<String, String>,
-    /// A warning about two names that differ only in case, and so may be meant as one player.
-    pub(super) warning: Option<String>,
     /// The names with generated keys, as JSON strings. A key ends with its index.
     generated: Vec<String>,
 }
@@ -42,14 +40,14 @@ impl Names {
             let full = |_| format!("a hand can have at most {} players", Hand::MAX_PLAYERS);
             return name.parse().map_err(full);
         }
-        let id = name.parse().unwrap_or_else(|_| self.generate(&name));
         let first = self.spellings.entry(lower).or_insert_with(|| name.clone());
         if *first != name {
-            self.warning = Some(format!(
-                "{first:?} and {name:?} are two players, with a bankroll each: for one player, use \
-                 one spelling"
+            return Err(format!(
+                "{first:?} and {name:?} could be one player or two: use one spelling, or another \
+                 name"
             ));
         }
+        let id = name.parse().unwrap_or_else(|_| self.generate(&name));
         self.known.insert(name, id);
         Ok(id)
     }

@@ -123,6 +123,11 @@ pub(super) fn dice<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<
         }
 
         fn visit_str<E: Error>(self, text: &str) -> Result<Option<Dice>, E> {
+            // In `2x3` and `2d6`, the first number could count the dice.
+            let is_operator = |symbol: char| symbol.is_alphabetic() || "*×".contains(symbol);
+            if text.to_lowercase().replace("and", "").contains(is_operator) {
+                return Err(E::custom("write both faces, such as [2, 3] or [3, 3]"));
+            }
             let faces = text.split(|symbol: char| !symbol.is_ascii_digit());
             let faces = faces.filter(|face| !face.is_empty()).map(|face| face.parse().ok());
             two(faces.map(|face| face.unwrap_or(0)).collect())

@@ -1,7 +1,6 @@
 //! Calls at the table that name one or several bets: `$44 inside`, `$12 each on 6 and 8`,
 //! `$5 hard 8`. Everything that [`spoken::stake`] accepts keeps its meaning.
 
-use bitcraps_api::ambiguity::{self, read_as};
 use bitcraps_protocol::craps::spoken::{self, Typed};
 use bitcraps_protocol::craps::{Bet, Chips, HardNumber, Number};
 
@@ -58,6 +57,14 @@ pub fn parse_with_point(text: &str, point: Option<Number>) -> Result<Vec<(Typed,
     if let Some(at) = words.iter().position(|word| *word == "each") {
         return each(&words[..at], &words[at + 1..]);
     }
+    // In `$41 no 4`, it is the name that has two meanings.
+    if let [first, name @ ..] = &words[..]
+        && spoken::chips(first).is_ok()
+        && let Err(error) = spoken::bet(&name.join(" "))
+        && error.names_two_bets()
+    {
+        return Err(error.to_string());
+    }
     let stake = spoken::stake(text)
         .or_else(|error| amount_first(text).or_else(|| amount_after_for(&lower)).ok_or(error));
     let (typed, amount) = stake.map_err(|error| error.to_string())?;
@@ -69,27 +76,6 @@ pub(super) fn is_unknown(text: &str) -> bool {
     let is_keyword = |word: &str| word == "each" || GROUPS.iter().any(|(name, _)| *name == word);
     !text.to_lowercase().split_whitespace().any(is_keyword)
         && spoken::stake(text).is_err_and(|error| error.is_unknown_bet())
-}
-
-/// Returns a warning if the call `text` could mean another bet: at a casino, `no 4` is a lay, and
-/// either number of `10 5` could be the stake.
-pub fn warning(text: &str) -> Option<String> {
-    let point =
-        |word: &str| word.trim().parse::<Number>().ok().filter(|it| Number::POINTS.contains(it));
-    if let Some((first, second)) = text.trim().split_once(' ')
-        && let (Some(number), Some(stake)) = (point(first), point(second))
-        && number != stake
-    {
-        let advice = format!("write \"place {stake} {number}\" for {number} chips on the {stake}");
-        return Some(read_as(text, &format!("{stake} chips on the {number}"), &advice));
-    }
-    if !text.to_lowercase().contains("no") {
-        return None;
-    }
-    parse(text).ok()?.into_iter().find_map(|(typed, _)| match typed {
-        Typed::Bet(bet) => ambiguity::bet(text, bet),
-        Typed::Odds(_) => None,
-    })
 }
 
 /// Rewrites a call with `horn high yo` as one with `horn high 11`.

@@ -13,7 +13,7 @@ use super::part::{
 };
 use super::read::GROUPS;
 use super::simulation::{self, Plan, Report, Roll};
-use super::{BUILT_IN, Stakes, Strategy, WarningKind};
+use super::{BUILT_IN, Stakes, Strategy};
 use crate::hands::BadLine;
 
 /// Lines are parsed independently, so longer files are slower without adding coverage.
@@ -66,8 +66,7 @@ pub fn strategy(bytes: &[u8]) {
         assert_printable(&warning.to_string());
     }
     check_rolls(&strategy, &rolls);
-    let adds = report.warnings.iter().any(|warning| warning.kind == WarningKind::Added);
-    if strategy.is_stateless() && !adds {
+    if strategy.is_stateless() {
         let with_state = Strategy { win_goal: Some(Chips(u64::MAX)), ..strategy };
         // The engines order odds differently, which matters at the table's limit on bets.
         let is_crowded = rolls.iter().any(|roll| roll.up.len() >= Rules::default().max_bets.into());
@@ -182,7 +181,7 @@ fn canonical_flat(flat: &Flat) -> String {
     }));
     if let Some(Progression { on, steps, repeats }) = progression {
         let step = |step: &Step| match step {
-            Step::Chips(chips) => chips.0.to_string(),
+            Step::Chips(chips) => format!("${}", chips.0),
             Step::Times(times) => format!("{times}x"),
         };
         let steps = match steps {
@@ -221,13 +220,13 @@ fn check_bets(strategy: &Strategy) {
 fn seeds() -> Vec<Vec<u8>> {
     let others = [
         "\u{feff}- Point: Place the 6 $1,200; 5 on field\r\n* don't come 10 chips, up to 2 # two\r\n",
-        "come-out: dont pass 10\nfull odds\ncome odds 5\nodds on 6 double\nodds:pass 20",
+        "come-out: dont pass 10\nfull odds\ncome odds 5\npoint 6: odds on 6 double\nodds:pass 20",
         "later: pass 10",
         "```\n1. pass 10, on a win 1-3-2-6\n2) field 5, d'alembert\n\
-         3. $5 horn high yo, $41 no 4\n```",
+         3. $5 horn high yo, $41 no:4\n```",
         "10 pass with 2x odds, parlay\nlay $6 odds\npoint 4,10: 27 across, press a unit\nfield 5, on a win 6,7",
         "stop-loss 20, win goal 10\nwait 1 roll\ncome 5, double on a loss\n$5 hard 8, press by 1",
-        "point:\n$20 outside, on a win 10, 3x, repeat\nahead 5 and before 2 points: down place 4",
+        "point: $20 outside, on a win 10, 3x, repeat\nahead 5 and before 2 points: down place 4",
         "pass 5\nodds 10x\nfield 5\npoint: field 5\ncome-out: come 5",
         "$1 each on the hardways\nput 6 5\nodds 1-2-3x\nafter 3 rolls: take down everything",
     ];

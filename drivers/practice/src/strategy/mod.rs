@@ -24,8 +24,10 @@ mod tests;
 mod warnings;
 
 use std::fmt;
+use std::io::ErrorKind;
+use std::path::{Path, is_separator};
 
-use bitcraps_api::PlayerView;
+use bitcraps_api::{PlayerView, user_file};
 use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
 
 use crate::hands::BadLine;
@@ -42,10 +44,6 @@ pub struct Strategy {
     parts: Vec<Part>,
     stop_loss: Option<Chips>,
     win_goal: Option<Chips>,
-    /// The lines that have a phase but no bets.
-    headings: Vec<u64>,
-    /// The lines that could be read in two ways.
-    warnings: Vec<Warning>,
 }
 
 /// A change to the player's bets.
@@ -151,6 +149,40 @@ impl Strategy {
         Some(Self::parse(text.as_bytes()).expect("the tests read these files"))
     }
 
+    /// Reads the strategy in the file `name`, or returns the built-in one of that name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is neither, if the file is invalid, or if there are both and they differ.
+    pub fn load(name: &str) -> Result<Self, String> {
+        let built_in = Self::named(name);
+        let text = match user_file::read_text(Path::new(name), Self::MAX_BYTES) {
+            Ok(text) => text,
+            Err(error)
+                if matches!(
+                    error.cause.kind(),
+                    ErrorKind::FileTooLarge | ErrorKind::InvalidData
+                ) =>
+            {
+                return Err(error.to_string());
+            }
+            Err(error) => {
+                let names = Self::names().collect::<Vec<_>>().join(", ");
+                // `./knockout` names only a file, but `place 6/8` is built in.
+                let built_in = built_in.filter(|_| !name.starts_with(['.', '/']));
+                return built_in.ok_or_else(|| format!("{error}; give a file, or one of: {names}"));
+            }
+        };
+        let strategy = Self::parse(text.as_bytes()).map_err(|bad| format!("{name}: {bad}"))?;
+        if !name.contains(is_separator) && built_in.is_some_and(|built_in| built_in != strategy) {
+            return Err(format!(
+                "{name:?} is both a file and a built-in strategy: write ./{name} for the file, or \
+                 rename it"
+            ));
+        }
+        Ok(strategy)
+    }
+
     /// Parses a strategy file, in UTF-8 or UTF-16.
     ///
     /// # Errors
@@ -163,11 +195,6 @@ impl Strategy {
     /// Returns the text of its first comment, or an empty string.
     pub fn about(&self) -> &str {
         &self.about
-    }
-
-    /// Returns the warnings from parsing. The report of a [`simulation`] includes them.
-    pub fn warnings(&self) -> &[Warning] {
-        &self.warnings
     }
 
     /// Returns the missing bets in the order to place them, given the `point` and the bets that

@@ -1,10 +1,10 @@
 //! The strategy parser: one rule per line, with informal bet names.
 
-mod ambiguous;
 mod conditions;
 mod odds;
 mod options;
 
+use std::mem::discriminant;
 use std::ops::Range;
 
 use bitcraps_api::{saved_text, user_file, user_text};
@@ -13,13 +13,18 @@ use bitcraps_protocol::craps::{Chips, Number};
 
 use super::calls::{self, amount};
 use super::part::{Condition, Flat, Group, Part, Phase, Size, Skip, Test, Wager};
-use super::{Stop, Strategy, Warning, WarningKind};
+use super::{Stop, Strategy};
 use crate::hands::BadLine;
+use options::BetOption;
 
 /// The maximum number of bets in a strategy.
 const MAX_PARTS: usize = 200;
 /// The maximum number of conditions of a bet.
 const MAX_CONDITIONS: usize = 16;
+/// The marks of comments in other formats, which the bet parser would skip like any punctuation.
+const FOREIGN_COMMENTS: [&str; 3] = ["/*", "<!--", "~~"];
+/// Those that mark a comment only at the start of a line.
+const FOREIGN_LINE_COMMENTS: [&str; 6] = [";", "--", "%", "!", "'", "/"];
 
 /// The names of the groups that can be taken down.
 pub(super) const GROUPS: [(&str, Group); 6] = [
@@ -37,37 +42,23 @@ pub(super) fn strategy(file: &[u8]) -> Result<Strategy, BadLine> {
         return Err(bad(1, format!("a strategy must be at most {most} bytes long")));
     }
     let text = user_file::text(file).map_err(|cause| bad(1, cause.to_string()))?;
-    let mut strategy = Strategy {
-        about: String::new(),
-        parts: Vec::new(),
-        stop_loss: None,
-        win_goal: None,
-        headings: Vec::new(),
-        warnings: Vec::new(),
-    };
+    let mut strategy =
+        Strategy { about: String::new(), parts: Vec::new(), stop_loss: None, win_goal: None };
     let text = saved_text::without_fence(&text);
     // No bet starts with a 1, but `6. 12` is a place bet unless the lines are numbered.
     let is_numbered = text.lines().any(|line| matches!(split_number(line), Some((1, _))));
     let mut wait = None;
     for (number, line) in (1..).zip(text.lines()) {
-        let (line, comment) = line.split_once('#').unwrap_or((line, ""));
+        let (line, comment) = split_comment(line);
         if strategy.about.is_empty() && strategy.parts.is_empty() {
             // It is printed as a title.
             strategy.about = user_text::line(comment).trim().to_owned();
         }
-        let line = split_number(line).filter(|_| is_numbered).map_or(line, |(_, rest)| rest);
-        let mut warnings = Vec::from_iter(ambiguous::marks(line.trim()));
-        // Allow list bullets.
-        let line = line.trim().trim_start_matches(['-', '*', '•']).trim_start();
+        let line = without_marks(line, is_numbered).map_err(|reason| bad(number, reason))?;
         if !line.is_empty() {
-            let explain = |reason| bad(number, ambiguous::with_comment_hint(line, reason));
             // Web pages have no-break spaces.
             let line = line.replace(char::is_whitespace, " ");
-            read_line(&mut strategy, &mut wait, number, &line, &mut warnings).map_err(explain)?;
-        }
-        let has_effect = line.contains(char::is_alphanumeric);
-        if let Some(message) = warnings.into_iter().next().filter(|_| has_effect) {
-            strategy.warnings.push(Warning { line: number, kind: WarningKind::Ambiguous, message });
+            read_line(&mut strategy, &mut wait, number, &line).map_err(|it| bad(number, it))?;
         }
     }
     if strategy.parts.iter().all(|part| matches!(part.what, Wager::Down(_))) {
@@ -81,6 +72,35 @@ pub(super) fn strategy(file: &[u8]) -> Result<Strategy, BadLine> {
     }
 }
 
+/// Splits a line at the first `#` or `//`.
+fn split_comment(line: &str) -> (&str, &str) {
+    let splits = ["#", "//"].into_iter().filter_map(|mark| line.split_once(mark));
+    splits.min_by_key(|(before, _)| before.len()).unwrap_or((line, ""))
+}
+
+/// Removes the number or the bullet of a list item. Refuses any other mark before or in a rule.
+fn without_marks(line: &str, is_numbered: bool) -> Result<&str, String> {
+    let line = match split_number(line) {
+        Some((_, rest)) if is_numbered => rest.trim(),
+        Some((number, rest)) if rest.trim_start().starts_with(char::is_alphabetic) => {
+            return Err(format!(
+                "{number} could number the line or belong to the bet: number the lines from 1, or \
+                 write it after the bet's name"
+            ));
+        }
+        Some(_) | None => line.trim(),
+    };
+    let rule = line.trim_start_matches(['-', '*', '•']).trim_start();
+    let starts = |mark: &&str| line.starts_with(mark) || rule.starts_with(mark);
+    let mark = FOREIGN_COMMENTS.into_iter().find(|mark| line.contains(mark));
+    match mark.or_else(|| FOREIGN_LINE_COMMENTS.into_iter().find(starts)) {
+        Some(mark) if line.contains(char::is_alphanumeric) => {
+            Err(format!("write # instead of {mark} for a comment, or remove {mark} to play it"))
+        }
+        Some(_) | None => Ok(rule),
+    }
+}
+
 /// Splits the number of a list item from its text: `1. …`, `2) …`, `(3) …` or `Step 4: …`.
 fn split_number(line: &str) -> Option<(u32, &str)> {
     let (label, rest) = line.split_once(['.', ')', ':'])?;
@@ -89,14 +109,12 @@ fn split_number(line: &str) -> Option<(u32, &str)> {
     (!rest.starts_with(|symbol: char| symbol.is_ascii_digit())).then_some((number, rest))
 }
 
-/// Adds a line to `strategy`, and its ambiguities to `warnings`. `wait` is the latest `wait` line
-/// and its condition.
+/// Adds a line to `strategy`. `wait` is the latest `wait` line and its condition.
 fn read_line(
     strategy: &mut Strategy,
     wait: &mut Option<(u64, Condition)>,
     number: u64,
     line: &str,
-    warnings: &mut Vec<String>,
 ) -> Result<(), String> {
     let lower = line.to_lowercase();
     if let ["wait", "for", count @ ..] | ["wait", count @ ..] = &words(&lower)[..] {
@@ -109,10 +127,7 @@ fn read_line(
     }
     let (when, mut only, bets) = conditions::split(line)?;
     if pieces(bets).next().is_none() && bets.len() < line.len() {
-        if !only.is_empty() {
-            return Err("write the bets after the colon, on the same line".into());
-        }
-        strategy.headings.push(number);
+        return Err("write the bets after the colon, on the same line".into());
     }
     let is_conditional = !only.is_empty();
     only.extend(wait.iter().map(|(_, condition)| condition.clone()));
@@ -122,7 +137,9 @@ fn read_line(
     let part = |when, what| Part { line: number, when, only: only.clone(), what };
     // The parts of the latest call, to which options apply.
     let mut call = 0..0;
-    let mut calls: Vec<ambiguous::Call<'_>> = Vec::new();
+    let mut call_options: Vec<BetOption> = Vec::new();
+    // Whether the call before it is of the same kind and has no options.
+    let mut has_bare_twin = false;
     for piece in pieces(bets) {
         let (text, odds) = split_odds(piece);
         let lower = text.to_lowercase();
@@ -132,12 +149,17 @@ fn read_line(
         let latest = strategy.parts[call.clone()].first().map(|part| &part.what);
         if let Some(option) = options::parse(&lower, latest) {
             let option = option?;
+            if has_bare_twin && matches!(option, BetOption::Progression(..) | BetOption::Skip(_)) {
+                return Err(format!(
+                    "{text:?} could apply to the last bet or to the one before it too: put the \
+                     last on its own line, or repeat the option after each"
+                ));
+            }
+            option.check_order(&call_options)?;
             for flat in flats(&mut strategy.parts, &call, text)? {
-                option.apply(flat, warnings)?;
+                option.apply(flat)?;
             }
-            if let Some(call) = calls.last_mut() {
-                call.options.push((text, option));
-            }
+            call_options.push(option);
         } else if !text.is_empty() {
             let explain = |reason| match (call.is_empty(), bets.len() < line.len()) {
                 (false, _) => options::explain(text, reason),
@@ -145,10 +167,17 @@ fn read_line(
                 (true, true) => reason,
             };
             let wagers = wagers(text, &lower, &points(&only)).map_err(explain)?;
-            warnings.extend(calls::warning(text));
+            for wager in &wagers {
+                if let Wager::Odds { among, .. } = wager {
+                    odds::check_number(among, &points(&only))?;
+                }
+            }
+            has_bare_twin = call_options.is_empty()
+                && matches!((latest, wagers.first()), (Some(Wager::Flat(one)), Some(Wager::Flat(other)))
+                    if discriminant(&one.bet) == discriminant(&other.bet));
+            call_options.clear();
             call = strategy.parts.len()..strategy.parts.len() + wagers.len();
             strategy.parts.extend(wagers.into_iter().map(|what| part(when, what)));
-            calls.push(ambiguous::Call { text, parts: call.clone(), options: Vec::new() });
         }
         if let Some(odds) = odds {
             if is_conditional {
@@ -168,8 +197,6 @@ fn read_line(
             return Err(format!("a strategy can list at most {MAX_PARTS} bets"));
         }
     }
-    warnings.extend(ambiguous::multiples(bets));
-    warnings.extend(ambiguous::calls(&calls, &strategy.parts));
     Ok(())
 }
 
@@ -395,27 +422,13 @@ mod tests {
         parts.into_iter().map(|part| Part { line: 0, ..part }).collect()
     }
 
-    fn warnings(text: &str) -> Vec<String> {
-        let strategy = Strategy::parse(text.as_bytes()).unwrap();
-        strategy.warnings().iter().map(Warning::to_string).collect()
-    }
-
     #[test]
-    fn a_comma_with_a_clear_meaning_causes_no_warning() {
+    fn a_comma_between_digits_has_its_plain_meaning() {
         for (typed, meant) in [
             ("pass 5, on a win 10,20,2x", "pass 5, on a win 10 20 2x"),
             ("pass 5, on a win 1,000 20,000", "pass 5, on a win 1000 20000"),
             ("pass 200, on a loss 400 800 1,600, 3,200", "pass 200, on a loss 400 800 1600 3200"),
             ("pass 1,000, on a win $1,500", "pass 1000, on a win 1500"),
-        ] {
-            assert_eq!(rules(typed), rules(meant), "{typed}");
-            assert_eq!(warnings(typed), [""; 0], "{typed}");
-        }
-    }
-
-    #[test]
-    fn an_ambiguous_comma_separates_thousands_with_a_warning() {
-        for (typed, meant) in [
             ("pass 25, on a win 1,250", "pass 25, on a win 1250"),
             ("pass 1, $1,250 on a loss", "pass 1, on a loss 1250"),
             ("pass 25, on a win 50, 2,500, 5,000", "pass 25, on a win 50 2500 5000"),
@@ -426,12 +439,7 @@ mod tests {
             ("$44 inside, on a win 1,200", "$44 inside, on a win 1200"),
         ] {
             assert_eq!(rules(typed), rules(meant), "{typed}");
-            assert_eq!(warnings(typed).len(), 1, "{typed}");
         }
-        assert_eq!(
-            warnings("field 5\npass 25, on a win 1,250"),
-            ["line 2: \"1,250\" is read as one stake, but could be several: write 1250 or 1 250"]
-        );
     }
 
     #[test]
@@ -465,7 +473,8 @@ mod tests {
             ("point 6: $16 inside", "point 6: place 5 5, place 8 6, place 9 5"),
             (
                 "point 6 or 8: $16 inside",
-                "point 6 or 8: place 5 5, place 8 6, skip the point, place 9 5, place 6 6, skip the point",
+                "point 6 or 8: place 5 5\npoint 6 or 8: place 8 6, skip the point\n\
+                 point 6 or 8: place 9 5\npoint 6 or 8: place 6 6, skip the point",
             ),
         ] {
             assert_eq!(rules(typed), rules(meant), "{typed}");
@@ -490,12 +499,69 @@ mod tests {
     }
 
     #[test]
-    fn casino_call_for_a_lay_keeps_its_meaning_with_a_warning() {
-        assert_eq!(rules("$41 no 4"), rules("no:4 41"));
-        let [warning] = &warnings("$41 no 4")[..] else { panic!("there is one warning") };
-        assert!(warning.contains("is read as no:4") && warning.contains("\"lay 4\""), "{warning}");
-        for text in ["no:4 41", "lay 4 40", "no pass 5", "no 2 6", "no point: field 5"] {
-            assert_eq!(warnings(text), [""; 0], "{text}");
+    fn two_slashes_start_a_comment() {
+        let text = "// Plain # pass\npass 10 // always\n// field 5\n# https://example.org\n---";
+        assert_eq!(rules(text), rules("pass 10"));
+        assert_eq!(Strategy::parse(text.as_bytes()).unwrap().about(), "Plain # pass");
+    }
+
+    #[test]
+    fn line_with_two_meanings_is_refused_with_a_spelling_for_each() {
+        for (line, advice, spellings) in [
+            ("-- field 5", "# instead of --", ["# field 5", "- field 5"]),
+            ("; field 5", "# instead of ;", ["# field 5", "field 5"]),
+            ("/* field 5 */", "# instead of /*", ["# field 5", "field 5"]),
+            ("4. odds 2x", "number the lines from 1", ["1. odds 2x", "odds come 4 2x"]),
+            ("$41 no 4", "\"lay 4\"", ["lay 4 40", "$41 no:4"]),
+            ("10 5", "\"10 on the 5\"", ["10 on the 5", "5 on the 10"]),
+            ("point:", "on the same line", ["point: field 5", "field 5"]),
+            (
+                "come 25, on a win 1, 3, 2, 6",
+                "units like 1-3-2-6",
+                ["come 25, on a win 1-3-2-6", "come 25, on a win $1, 3, 2, 6"],
+            ),
+            (
+                "come 25, 2 4 8 on a loss",
+                "start with $2",
+                ["come 25, 2x 4x 8x on a loss", "come 25, $2 4 8 on a loss"],
+            ),
+            (
+                "come 10, on a loss 10 20 40",
+                "as in 10-20, or start with $10",
+                ["come 10, on a loss 10-20-40", "come 10, on a loss $10 20 40"],
+            ),
+            (
+                "place 6 12, press, up to 48",
+                "list the stakes",
+                ["place 6 12, on a win 24 48", "place 6 12, press, up to 2"],
+            ),
+            (
+                "place 6 12, same bet, press once",
+                "on a win 1x 2x",
+                ["place 6 12, on a win 1x 2x", "place 6 12, press once, same bet"],
+            ),
+            (
+                "place 6 12, place 8 12, press",
+                "repeat the option",
+                ["place 6 12, press, place 8 12, press", "place 6 12\nplace 8 12, press"],
+            ),
+            ("odds on 6 2x", "point 6: odds pass", ["point 6: odds on 6 2x", "odds come 6 2x"]),
+            ("odds 123x", "1-2-3x", ["odds 1-2-3x", "odds 120x"]),
+            (
+                "come 10 with 2-1/2x odds",
+                "give them in chips",
+                ["come 10 with 2-1-2x odds", "come 10 with $25 odds"],
+            ),
+        ] {
+            let error = wrong(&format!("pass 10\n{line}"));
+            assert!(error.starts_with("line 2: ") && error.contains(advice), "{line}: {error}");
+            let [one, other] = spellings.map(|line| rules(&format!("pass 10\n{line}")));
+            assert_ne!(one, other, "{line}");
+        }
+        for clear in
+            ["pass 25, on a win 1 250", "pass 1, on a loss 2 4 8", "pass 5, field 5, press"]
+        {
+            assert!(!rules(clear).is_empty());
         }
     }
 

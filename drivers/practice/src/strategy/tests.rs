@@ -199,7 +199,8 @@ fn bet_over_the_budget_comes_last() {
 
 #[test]
 fn live_play_makes_the_simulated_bets() {
-    for name in ["hammerlock", "risk 12", "two numbers and two place", "press and regress"] {
+    let twice = "pass 5\nodds 1x\nodds 2x\nfield 5\npoint: field 7";
+    for name in ["hammerlock", "risk 12", "two numbers and two place", "press and regress", twice] {
         let (strategy, mut live) = (parsed(name), Live::new());
         let mut seated = Seated::new(&strategy, &live.view());
         for roll in simulated(name, &Rules::default(), 4).1 {
@@ -230,20 +231,19 @@ fn bets_that_come_down_do_not_count_as_wagered() {
 
 #[test]
 fn lines_that_are_not_played_as_written_get_a_warning() {
-    use WarningKind::{Added, Capped, TooSmall, Unused};
+    use WarningKind::{Capped, TooSmall, Unused};
     let warnings = |text: &str| simulated(text, &Rules::default(), 60).0.warnings;
     for (text, line, kind) in [
         ("pass 10\nodds 10x", 2, Capped),
         ("pass 10, press\nodds 100", 2, Capped),
         ("field 600,000, press", 1, Capped),
         ("pass 10\nodds 4", 2, TooSmall),
-        ("point:\n  field 5", 1, Unused),
         ("come-out: field 5, come 5", 1, Unused),
         ("point: pass 5", 1, Unused),
         ("field 5\nodds 2x", 2, Unused),
         ("pass 5\nafter 1 hit: field 5", 2, Unused),
         ("pass 5\npoint: take down pass", 2, Unused),
-        ("field 5\npoint: field 5", 2, Added),
+        ("field 5\npoint: field 5", 2, Unused),
     ] {
         let found: Vec<_> = warnings(text).iter().map(|it| (it.line, it.kind)).collect();
         assert_eq!(found, [(line, kind)], "{text}");

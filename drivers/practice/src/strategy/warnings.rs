@@ -1,4 +1,4 @@
-//! Warnings about lines of a strategy that are ambiguous, or were not played as written.
+//! Warnings about lines of a strategy that were not played as written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::Strategy;
 use super::part::{Part, Wager};
 
-/// A line that is ambiguous, or was not played as written.
+/// A line that was not played as written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Warning {
@@ -33,10 +33,6 @@ pub enum WarningKind {
     Capped,
     /// Odds were left out because they are below the smallest stake.
     TooSmall,
-    /// The line added to a bet that another line had just made.
-    Added,
-    /// The line has another plausible meaning, as the stake `1,250` and the call `no 4` have.
-    Ambiguous,
 }
 
 /// A departure from a part, seen during play.
@@ -44,7 +40,6 @@ pub enum WarningKind {
 pub(super) enum Note {
     Capped { bet: Bet, on: Option<Number>, wanted: Chips, allowed: Chips },
     TooSmall { bet: Bet, number: Number, wanted: Chips, minimum: Chips },
-    Added { bet: Bet },
 }
 
 /// Observations of play, by the index of the part. They can be merged in any order.
@@ -76,14 +71,6 @@ impl Notes {
     /// Returns at most one warning of each kind per line, in the order of the lines.
     pub(super) fn warnings(&self, strategy: &Strategy, rules: &Rules) -> Vec<Warning> {
         let mut found = BTreeMap::new();
-        for Warning { line, kind, message } in &strategy.warnings {
-            found.insert((*line, *kind), message.clone());
-        }
-        for line in &strategy.headings {
-            let message = "this condition does not apply to the lines below it: write the bets \
-                           after the colon, as in \"point: field 5\"";
-            found.insert((*line, WarningKind::Unused), message.to_owned());
-        }
         for (index, part) in strategy.parts.iter().enumerate() {
             if self.used.get(index) != Some(&true) {
                 let key = (part.line, WarningKind::Unused);
@@ -116,10 +103,6 @@ impl Note {
                     "odds of {wanted} on the {number} were not bet: the table takes at least \
                      {minimum}"
                 ),
-            ),
-            Self::Added { bet } => (
-                WarningKind::Added,
-                format!("{bet} is also bet earlier, and the stakes were added: list it once"),
             ),
         }
     }

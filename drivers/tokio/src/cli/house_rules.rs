@@ -2,14 +2,12 @@
 
 use std::path::Path;
 
-use bitcraps_host::ambiguity::{self, read_as};
 use bitcraps_host::user_file;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::house::{BadField, House};
 
 use super::args::HouseOptions;
 use super::exit::Usage;
-use super::output::aside;
 
 /// Returns the validated rules of a preset or a file, or the standard rules.
 pub(crate) fn rules(named: Option<&Path>) -> anyhow::Result<Rules> {
@@ -27,9 +25,10 @@ fn house(named: Option<&Path>) -> anyhow::Result<House> {
     let Some(path) = named else { return Ok(House::default()) };
     if let Some(preset) = preset(path) {
         if path.is_file() {
-            let name = path.to_string_lossy();
-            let warning = read_as(&name, "the preset", &format!("write ./{name} for the file"));
-            aside(&format!("warning: --rules: {warning}"));
+            let name = path.display();
+            anyhow::bail!(Usage(format!(
+                "--rules {name} is both a file and a preset: write ./{name} for the file, or rename it"
+            )));
         }
         return Ok(preset);
     }
@@ -37,12 +36,7 @@ fn house(named: Option<&Path>) -> anyhow::Result<House> {
         let presets = Rules::PRESETS.join(" or ");
         Usage(format!("{error}; give a file, or {presets}"))
     })?;
-    let (house, warnings) =
-        House::parse_with_warnings(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?;
-    for warning in warnings {
-        aside(&format!("warning: {}: {warning}", path.display()));
-    }
-    Ok(house)
+    Ok(House::parse(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?)
 }
 
 /// Creates a usage error for invalid house rules, naming their file.
@@ -65,9 +59,6 @@ pub(crate) fn overridden(mut house: House, options: &HouseOptions) -> anyhow::Re
         house.set_limits(*min, *max);
     }
     if let Some(odds) = odds {
-        if let Some(warning) = ambiguity::odds(odds, None) {
-            aside(&format!("warning: --odds: {warning}"));
-        }
         house.set_odds(odds);
     }
     if let Some(seconds) = betting_time {

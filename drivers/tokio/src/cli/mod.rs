@@ -59,7 +59,7 @@ use self::commands::operate::{
 use self::commands::play::{self, chat, hand, odds, take_break};
 use self::commands::start::{host, join};
 use self::environment::{start_runtime, variables};
-use self::output::{Output, aside};
+use self::output::Output;
 use self::restore::advice;
 use self::session::Session;
 
@@ -129,7 +129,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         }
         _ => {}
     }
-    let LoadedSettings { settings: config, warnings, .. } = load_settings(&cli, flags)?;
+    let config = load_settings(&cli, flags)?.settings;
     let default_log = match cli.command {
         Command::Dev(_) | Command::Host(_) => Some(QUIET_LOG.to_owned()),
         // A guest needs no line for each connection, but a log file keeps them.
@@ -142,9 +142,6 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         log::init_queued(&config, default_log.as_deref())?;
     } else {
         log::init(&config, None);
-    }
-    for warning in &warnings {
-        aside(&format!("warning: {warning}"));
     }
     if let Command::Game(GameCommand::Restore(arguments)) = &cli.command {
         backup::warn_of_target(&config, arguments.target.as_deref());

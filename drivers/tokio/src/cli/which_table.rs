@@ -10,7 +10,6 @@ use bitcraps_tokio::api_client::{Client, ClientError};
 
 use super::args::TableNames;
 use super::exit::Usage;
-use super::output::aside;
 
 /// The maximum number of tables that an error lists.
 const LISTED_TABLES: usize = 5;
@@ -19,7 +18,8 @@ const LISTED_TABLES: usize = 5;
 struct Reading<T> {
     table: Option<u32>,
     call: T,
-    warning: Option<String>,
+    /// Whether the name of the table could also be the first word of the call.
+    is_ambiguous: bool,
 }
 
 /// Returns `table`, or else the one at which this account sits, or else the only open one.
@@ -64,27 +64,24 @@ pub(super) async fn with_call<T: FromStr<Err: Display>>(
     };
     let mut reading = read::<T>(words, &tables)?;
     // Anybody can open a table called `place`. Without a seat, a call there cannot be meant.
-    if let Some(named) = reading.table.filter(|_| reading.warning.is_some()) {
+    if let Some(named) = reading.table.filter(|_| reading.is_ambiguous) {
         let seat = client.seat(named, None).await?;
-        if !seat.seated && seat.bets.is_empty() {
-            reading = Reading { warning: Some(not_a_table(&words[0])), ..read(words, &[])? };
+        if seat.seated || !seat.bets.is_empty() {
+            let (first, rest) = (&words[0], words[1..].join(" "));
+            bail!(Usage(format!(
+                "{first:?} could name table {named} or start the bet: write \"{named} {rest}\" or \
+                 \"{named} {first} {rest}\""
+            )));
         }
+        reading = read(words, &[])?;
     }
     // The list lacks closed tables, which may have the highest numbers.
-    if let (None, Some(number)) = (reading.table, plausible_table(words)) {
-        match has_existed(client, number).await? {
-            Some(true) => bail!(read_as_table(number, "play has ended")),
-            Some(false) => {}
-            None => {
-                reading.warning =
-                    Some(format!("{number} is read as part of the bet, not as a table"))
-            }
-        }
+    if let (None, Some(number)) = (reading.table, plausible_table(words))
+        && has_existed(client, number).await?
+    {
+        bail!(read_as_table(number, "play has ended"));
     }
-    let Reading { table, call, warning } = reading;
-    if let Some(warning) = warning {
-        aside(&format!("warning: {warning}"));
-    }
+    let Reading { table, call, .. } = reading;
     match table {
         Some(table) => Ok((table, call)),
         None => Ok((default(client, &tables).await?, call)),
@@ -105,25 +102,16 @@ fn read<T: FromStr<Err: Display>>(
     let is_open = |id| tables.iter().any(|table| table.id == id);
     let is_known = |id| tables.iter().any(|table| table.id >= id);
     match (named, parse::<T>(rest), parse::<T>(words)) {
-        (Ok(table), Ok(call), whole) => {
-            let warning = (number.is_none() && whole.is_ok()).then(|| {
-                format!(
-                    "{first:?} is read as the name of table {table}, and the bet as {:?}; if it is \
-                     part of the bet, put a table's number before it",
-                    rest.join(" ")
-                )
-            });
-            Ok(Reading { table: Some(table), call, warning })
-        }
+        (Ok(table), Ok(call), whole) => Ok(Reading {
+            table: Some(table),
+            call,
+            is_ambiguous: number.is_none() && whole.is_ok(),
+        }),
         // `bet 1 pass` lacks its amount, and is no bet of one chip.
         (Ok(table), Err(why), Ok(_)) if plausible_table(words).is_some_and(is_known) => {
             bail!(read_as_table(table, &why))
         }
-        (_, rest, Ok(call)) => {
-            let is_name = tables.iter().any(|table| table.name.trim().eq_ignore_ascii_case(first));
-            let warning = (is_name && rest.is_ok()).then(|| not_a_table(first));
-            Ok(Reading { table: None, call, warning })
-        }
+        (_, _, Ok(call)) => Ok(Reading { table: None, call, is_ambiguous: false }),
         (Ok(table), Err(why), Err(_)) if is_open(table) || tables.is_empty() => bail!(Usage(why)),
         (_, Err(_), Err(why)) => bail!(Usage(why)),
         (Err(unknown), Ok(_), Err(why)) => {
@@ -149,13 +137,16 @@ fn plausible_table(words: &[String]) -> Option<u32> {
     table_number(first).filter(|_| !continues_bet)
 }
 
-/// Returns whether `table` was ever open, or `None` on a light node.
-async fn has_existed(client: &Client, table: u32) -> Result<Option<bool>, ClientError> {
+/// Returns whether `table` was ever open. A light node knows of no closed table.
+async fn has_existed(client: &Client, table: u32) -> Result<bool, ClientError> {
     // Only the status is read; the node stops the export when the response is dropped.
     match client.hands(table).await {
-        Ok(_) => Ok(Some(true)),
-        Err(ClientError::Refused(error)) if error.code == Code::NotFound => Ok(Some(false)),
-        Err(ClientError::Refused(error)) if error.code == Code::Refused => Ok(None),
+        Ok(_) => Ok(true),
+        Err(ClientError::Refused(error))
+            if matches!(error.code, Code::NotFound | Code::Refused) =>
+        {
+            Ok(false)
+        }
         Err(error) => Err(error),
     }
 }
@@ -165,11 +156,6 @@ fn read_as_table(table: u32, problem: &str) -> Usage {
     Usage(format!(
         "at table {table}, {problem}\nIf {table} is part of the bet, put your table's number before it."
     ))
-}
-
-/// Returns the warning for a word of a bet that is also the name of a table.
-fn not_a_table(word: &str) -> String {
-    format!("{word:?} is read as part of the bet; if it is a table, give that table's number")
 }
 
 async fn default(client: &Client, tables: &[TableSummary]) -> anyhow::Result<u32> {
@@ -244,12 +230,12 @@ mod tests {
             insecure_dealer: false,
         });
         let words: Vec<String> = line.split('|').map(Into::into).collect();
-        let Reading { table, call, warning } =
+        let Reading { table, call, is_ambiguous } =
             read::<Stake>(&words, &tables).map_err(|it| it.to_string())?;
-        let Stake::Known(stakes, _) = call else { panic!("{line} depends on the point") };
+        let Stake::Known(stakes) = call else { panic!("{line} depends on the point") };
         let mut parts = Vec::from_iter(table.map(|table| format!("table {table}")));
         parts.extend(stakes.iter().map(|(bet, amount)| format!("{bet} {}", amount.0)));
-        parts.extend(warning.map(|_| "warning".to_owned()));
+        parts.extend(is_ambiguous.then(|| "ambiguous".to_owned()));
         Ok(parts.join(", "))
     }
 
@@ -260,12 +246,13 @@ mod tests {
             ("1|Pass Line $10", "table 1, pass 10"),
             ("9|pass line|10", "table 9, pass 10"),
             ("Kitchen|place|6|1,200", "table 1, place:6 1200"),
-            ("hard|8|6", "table 2, place:8 6, warning"),
+            ("hard|8|12", "table 2, place:8 12, ambiguous"),
+            ("hard|8|6", "hard:8 6"),
             ("1|hard|8|6", "table 1, hard:8 6"),
             ("pass|10", "pass 10"),
             ("pass 10", "pass 10"),
             ("10|pass", "pass 10"),
-            ("lay|4|40", "lay:4 40, warning"),
+            ("lay|4|40", "lay:4 40"),
             ("field|5", "field 5"),
             ("dont|pass|10", "dont_pass 10"),
             ("buy|4|20", "buy:4 20"),

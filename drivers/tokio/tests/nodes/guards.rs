@@ -28,7 +28,6 @@ pub(crate) async fn ignored_guards_cause_warnings(program: PathBuf) {
     let cluster = Cluster::made_of(&[program], |_| Vec::new(), &[]).await;
     let node = &cluster.members[0];
     let (pay, key) = (payment(node).await, "Idempotency-Key: a");
-    let odd = r#"{"operation":{"type":"open_table","name":"a","bank":500.000},"wait":true}"#;
     for (line, header, body, parts) in [
         (PAY, "X-Idempotency-Key: a", &*pay, &["only the header Idempotency-Key"][..]),
         ("POST /v1/transactions?idempotency_key=a", "", &pay, &["\"idempotency_key\" is ignored"]),
@@ -36,7 +35,6 @@ pub(crate) async fn ignored_guards_cause_warnings(program: PathBuf) {
         ("POST /v1/cancellations", key, "", &["Idempotency-Key is ignored"]),
         ("GET /v1/tables?min-height=999&%0D%0Aa%1B", "", "", &["min_height", r#""\r\na\u{1b}""#]),
         ("GET /v1/history?since=1800000000", "", "", &["Unix milliseconds"]),
-        (PAY, "", odd, &["write 500000"]),
         (PAY, key, &pay, &[]),
         ("GET /v1/tables?min_height=1", key, "", &[]),
     ] {

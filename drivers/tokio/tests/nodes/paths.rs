@@ -73,23 +73,36 @@ fn assert_reported(home: &Path, directory: &Path, cause: &str) {
 }
 
 #[test]
+fn mistaken_target_is_refused_before_the_node_starts() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    for (setting, cause) in [
+        ("'smb://localhost/backups'", "the address of a server"),
+        (r#""D:\backups""#, "a control character"),
+    ] {
+        fs::write(home.join("bitcraps.toml"), format!("backup = {setting}")).unwrap();
+        for arguments in [&NODE[..], &["config", "check"]] {
+            let output = command(&home, arguments).current_dir(directory.path()).output().unwrap();
+            let is_named = text(&output.stderr).contains(cause);
+            assert!(output.status.code() == Some(2) && is_named, "{output:?}");
+        }
+    }
+    assert!(!directory.path().join("smb:").exists());
+}
+
+#[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn mistaken_target_is_reported_and_the_node_starts() {
+fn link_to_an_absent_disk_is_reported_and_the_node_starts() {
+    const CAUSE: &str = "is a link to unmounted";
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     let link = directory.path().join("link");
     symlink("unmounted", &link).unwrap();
-    for (setting, cause) in [
-        ("'smb://localhost/backups'", "the address of a server"),
-        (r#""D:\backups""#, "a control character"),
-        (&format!("'{}/backups'", link.display()), "is a link to unmounted"),
-    ] {
-        fs::write(home.join("bitcraps.toml"), format!("backup = {setting}")).unwrap();
-        assert_reported(&home, directory.path(), cause);
-        let check = run(&home, &["config", "check"]);
-        assert!(check.status.success() && text(&check.stderr).contains(cause), "{check:?}");
-    }
-    assert!(!directory.path().join("smb:").exists());
+    fs::write(home.join("bitcraps.toml"), format!("backup = '{}/backups'", link.display()))
+        .unwrap();
+    assert_reported(&home, directory.path(), CAUSE);
+    let check = run(&home, &["config", "check"]);
+    assert!(check.status.success() && text(&check.stderr).contains(CAUSE), "{check:?}");
 }
 
 #[test]
@@ -199,14 +212,17 @@ fn backup_off_forgets_the_target_unless_a_directory_has_that_name() {
     };
     let records = ["backup-target", "game-backups.other"].map(|name| home.join(name));
     fs::create_dir(&off).unwrap();
-    let log = run_with("off");
-    assert!(log.contains(r#"warning: backup: "off" is used as a directory"#), "{log}");
-    assert!(log.contains("backed up to off"), "{log}");
+    let mut node = command(&home, &NODE);
+    let output = node.args(["--backup", "off"]).current_dir(directory.path()).output().unwrap();
+    let has_advice = text(&output.stderr).contains("write ./off");
+    assert!(output.status.code() == Some(2) && has_advice, "{output:?}");
+    let log = run_with("./off");
+    assert!(log.contains("backed up to ./off"), "{log}");
 
     let renamed = directory.path().join("renamed");
     fs::rename(&off, &renamed).unwrap();
     fs::write(&records[1], format!("{}\n", renamed.display())).unwrap();
-    let log = run_with("off");
+    let log = run_with("none");
     assert!(log.contains("now off") && log.contains("renamed"), "{log}");
     assert!(!off.exists() && !records[0].exists());
     assert_eq!(fs::read_to_string(&records[1]).unwrap(), "");

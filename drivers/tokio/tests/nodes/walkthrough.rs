@@ -146,9 +146,9 @@ fn invalid_configuration_fails_before_creating_files() {
     assert_eq!(output.status.code(), Some(2));
     assert_eq!(
         text(&output.stderr),
-        "error: listen: \"here\" is neither IP:PORT nor off (from the environment)\n\
-         api: \"192.0.2.1:80\" is not a loopback address (from the command line)\n\
-         warning: BITCRAPS_PEER: no such setting; did you mean BITCRAPS_PEERS?\n"
+        "error: BITCRAPS_PEER: no such setting; did you mean BITCRAPS_PEERS?\n\
+         listen: \"here\" is neither IP:PORT nor off (from the environment)\n\
+         api: \"192.0.2.1:80\" is not a loopback address (from the command line)\n"
     );
     assert!(!data_dir.exists());
 }

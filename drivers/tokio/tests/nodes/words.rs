@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::cli::blocking::{answer, command, json, run};
@@ -104,55 +103,6 @@ fn odds_show_only_stakes_that_a_table_takes() {
     assert!(shown.starts_with("hop:4-6: "), "{shown}");
 }
 
-#[tokio::test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn a_limit_that_looks_rounded_is_used_with_a_warning() {
-    let directory = tempfile::tempdir().unwrap();
-    let (host, _) = one_validator(directory.path());
-    let arguments = ["node", "--listen", "off", "--lan", "off", "--log", "warn"];
-    let mut node = Process::spawn_ready(command(&host, &arguments).stderr(Stdio::piped()));
-    let limit = 1_u64 << 53;
-    let warning = format!("limits.line.max_win: {limit} is used as written");
-    let rules = json!({ "limits": { "line": { "max_win": limit } } });
-    let save = |name: &str, content: Value| {
-        let path = directory.path().join(name);
-        std::fs::write(&path, content.to_string()).unwrap();
-        path.display().to_string()
-    };
-    let house = save("house.json", rules.clone());
-    let hand = json!({ "bankroll": 9, "steps": [{ "dice": [3, 4] }] });
-    let mut hand_with_rules = hand.clone();
-    hand_with_rules["rules"] = rules.clone();
-
-    for arguments in [
-        &["odds", "pass", "--rules", &house][..],
-        &["hand", "simulate", "iron cross", "--hands", "50", "--rules", &house],
-        &["hand", "play", &save("plain.jsonl", hand), "--rules", &house],
-        &["hand", "play", &save("rules.jsonl", hand_with_rules)],
-        &["table", "open", "first", "1000", "--rules", &house],
-    ] {
-        let output = run(&host, &[arguments, &["--json"]].concat());
-        let stderr = text(&output.stderr);
-        assert!(output.status.success(), "{arguments:?}: {stderr}");
-        assert_eq!(stderr.matches(&warning).count(), 1, "{arguments:?}: {stderr}");
-        serde_json::from_slice::<Value>(&output.stdout).unwrap();
-    }
-
-    let open = json!({ "type": "open_table", "name": "second", "bank": 1000, "rules": rules });
-    let body = json!({ "operation": open, "wait": true }).to_string();
-    let request = request("POST /v1/transactions", "Content-Type: application/json\r\n", &body);
-    let (status, response) = unix(&host.join("api.sock"), &request).await;
-    assert_eq!(status, 200, "{response}");
-    for table in ["first", "second"] {
-        let table = json(&host, &["table", "show", table]);
-        assert_eq!(table["rules"]["limits"]["line"]["max_win"], limit);
-    }
-    // The command sent its limit as a string, so only the request is logged.
-    node.signal(Signal::TERM);
-    let log = node.read_stderr();
-    assert_eq!(log.matches(&warning).count(), 1, "{log}");
-}
-
 #[test]
 fn offline_commands_need_no_home_and_an_empty_hand_file_warns() {
     let stderr = |arguments: &[&str]| {
@@ -167,29 +117,6 @@ fn offline_commands_need_no_home_and_an_empty_hand_file_warns() {
     stderr(&["odds", "pass"]);
     stderr(&["hand", "simulate", "iron cross", "--hands", "50"]);
     assert!(stderr(&["hand", "play", "-"]).contains("warning: nothing was played"));
-}
-
-#[test]
-fn an_ambiguous_stake_is_played_with_a_warning() {
-    let directory = tempfile::tempdir().unwrap();
-    let simulate = |strategy: &str, flags: &[&str]| {
-        let path = directory.path().join("strategy");
-        std::fs::write(&path, strategy).unwrap();
-        let arguments =
-            ["hand", "simulate", path.to_str().unwrap(), "--hands", "50", "--seed", "1"];
-        let output = run(directory.path(), &[&arguments, flags].concat());
-        assert!(output.status.success(), "{}", text(&output.stderr));
-        output
-    };
-    let report = |strategy| -> Value {
-        serde_json::from_slice(&simulate(strategy, &["--json"]).stdout).unwrap()
-    };
-    let ambiguous = "pass 25, on a win 1,250";
-    let message = r#""1,250" is read as one stake, but could be several: write 1250 or 1 250"#;
-    let mut expected = report("pass 25, on a win 1250");
-    expected["warnings"] = json!([{ "line": 1, "kind": "ambiguous", "message": message }]);
-    assert_eq!(report(ambiguous), expected);
-    assert!(text(&simulate(ambiguous, &[]).stderr).contains(message));
 }
 
 #[test]
@@ -259,43 +186,55 @@ fn commands_default_to_the_table_of_the_seat_or_the_only_one() {
 }
 
 #[tokio::test]
-async fn every_command_warns_once_of_ambiguous_input() {
+async fn input_with_two_meanings_is_refused_and_changes_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let (host, _) = one_validator(directory.path());
     let arguments = ["node", "--listen", "127.0.0.1:0", "--lan", "off", "--log", "warn"];
-    let mut node = Process::spawn_ready(command(&host, &arguments).stderr(Stdio::piped()));
+    let _node = Process::spawn_ready(&mut command(&host, &arguments));
     for (name, content) in [
         ("rules", r#"{"limits": {"field": {"max": 5.000}}}"#),
-        ("hand", r#"{"bankroll": 9} {"dice": [3, 4]} /* next */ then {"dice": [1, 1]}"#),
+        ("hand", "/* later\n{\"bankroll\": 9}"),
         ("crapless", "{}"),
         ("knockout", "field 5"),
     ] {
         std::fs::write(directory.path().join(name), content).unwrap();
     }
-
-    for (line, taken) in [
-        ("odds pass --rules rules", "5: write 5000"),
-        ("odds pass --rules crapless", "the preset"),
-        ("odds pass --log verbose", "the name of a module"),
-        ("odds no 4", "no:4"),
-        ("hand play hand", "part of the comment"),
-        ("hand simulate knockout --hands 50", "a file"),
-        ("table open first 1000 --odds 2-1/2x", "2x on 4 and 10"),
-        ("invite --group --table first --expires 120", "seconds"),
-    ] {
-        let arguments: Vec<&str> = line.split(' ').chain(["--json"]).collect();
-        let output = command(&host, &arguments).current_dir(directory.path()).output().unwrap();
-        let stderr = text(&output.stderr);
-        assert!(output.status.success(), "{line}: {stderr}");
-        assert_eq!(stderr.matches(&format!(" is read as {taken}")).count(), 1, "{line}: {stderr}");
-        serde_json::from_slice::<Value>(&output.stdout).unwrap();
+    let run = |line: &str| {
+        let arguments: Vec<&str> = line.split(' ').collect();
+        command(&host, &arguments).current_dir(directory.path()).output().unwrap()
+    };
+    for line in ["table open hard 9000", "sit", "hand simulate ./knockout --hands 50"] {
+        assert!(run(line).status.success(), "{line}");
     }
+    let nonce = || json(&host, &["balance"])["nonce"].as_u64().unwrap();
+    let before = nonce();
 
-    let body = r#"{"operation": {"type": "open_table", "name": "second", "bank": 500.000}}"#;
-    let request = request("POST /v1/transactions", "Content-Type: application/json\r\n", body);
-    let (status, response) = unix(&host.join("api.sock"), &request).await;
-    assert!(status < 300, "{response}");
-    node.signal(Signal::TERM);
-    let log = node.read_stderr();
-    assert_eq!(log.matches(" is read as 500: write 500000").count(), 1, "{log}");
+    for (line, advice) in [
+        ("table open second 1000 --rules rules", "5.000 could be 5 or 5000"),
+        ("table open second 1000 --rules crapless", "write ./crapless for the file"),
+        ("table open second 1000 --odds 2-1/2x", "2.5x, or like 1-2-3x"),
+        ("bet no 4 41", "\"lay 4\""),
+        ("bet 1 10 5", "\"5 on the 10\" or \"10 on the 5\""),
+        ("bet hard 8 12", "\"1 8 12\" or \"1 hard 8 12\""),
+        ("odds no 4", "\"no:4\""),
+        ("odds pass --log verbose", "is not a level"),
+        ("hand play hand", "this comment is not closed"),
+        ("hand simulate knockout --hands 50", "write ./knockout for the file"),
+        ("node --session-timeout 120", "write 120s, 120m or 120h"),
+    ] {
+        let output = run(line);
+        let stderr = text(&output.stderr);
+        assert!(output.status.code() == Some(2) && stderr.contains(advice), "{line}: {stderr}");
+    }
+    for (operation, advice) in [
+        (r#""open_table", "name": "b", "bank": 500.000"#, "could be 500 or 500000"),
+        (r#""open_table", "name": "b", "bank": 9, "rules": {"odds": 2, "odds": 5}"#, "repeated"),
+        (r#""bet", "table": 1, "round": 1, "bet": "no 4", "amount": 41"#, "could be a lay"),
+    ] {
+        let body = format!(r#"{{"operation": {{"type": {operation}}}, "wait": true}}"#);
+        let request = request("POST /v1/transactions", "Content-Type: application/json\r\n", &body);
+        let (status, response) = unix(&host.join("api.sock"), &request).await;
+        assert!(status == 400 && response.to_string().contains(advice), "{response}");
+    }
+    assert_eq!(nonce(), before);
 }

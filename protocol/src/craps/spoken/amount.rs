@@ -114,6 +114,9 @@ fn reduced(over: u32, under: u32) -> Option<Ratio> {
 
 /// Parses maximum odds multiples in casino notation: `3-4-5x` (on 4 and 10, 5 and 9, 6 and 8),
 /// `10x` or `double`.
+///
+/// Three multiples have the same separator twice, so `2 1/2x` is no list. A single one of three
+/// digits ends in 0, because `123x` could be `1-2-3x`.
 pub fn odds_multiples(text: &str) -> Option<PerNumber<Ratio>> {
     if text.len() > MAX_TEXT_BYTES {
         return None;
@@ -129,12 +132,20 @@ pub fn odds_multiples(text: &str) -> Option<PerNumber<Ratio>> {
         _ => {}
     }
     let is_sign = |symbol: char| matches!(symbol, 'x' | '×' | '-' | '–' | '/' | ',' | ' ');
-    let numbers = lower.split(is_sign).filter(|part| !part.is_empty());
-    let numbers = numbers.map(|part| part.strip_suffix(":1").unwrap_or(part).parse().ok());
+    let lower = lower.trim_matches(is_sign);
+    let multiple = |part: &str| {
+        let digits = part.strip_suffix(":1").unwrap_or(part);
+        // In `1,000,000x`, the commas separate thousands.
+        digits.parse().ok().filter(|_| digits == "0" || !digits.starts_with('0'))
+    };
+    let numbers = lower.split(is_sign).filter(|part| !part.is_empty()).map(multiple);
     let numbers = numbers.collect::<Option<Vec<u32>>>()?;
+    let separators = lower.split(|symbol| !is_sign(symbol)).filter(|part| !part.is_empty());
+    let separators: Vec<&str> = separators.map(|part| part.trim_matches(['x', '×', ' '])).collect();
     match numbers[..] {
+        [all @ 100..=999] if !all.is_multiple_of(10) => None,
         [all] => times(all).map(PerNumber::all),
-        [four_ten, five_nine, six_eight] => Some(PerNumber {
+        [four_ten, five_nine, six_eight] if separators[0] == separators[1] => Some(PerNumber {
             four_ten: times(four_ten)?,
             five_nine: times(five_nine)?,
             six_eight: times(six_eight)?,

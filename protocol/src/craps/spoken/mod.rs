@@ -36,12 +36,21 @@ pub enum Typed {
 #[error("{message}")]
 pub struct ParseError {
     message: String,
-    is_unknown_bet: bool,
+    kind: ErrorKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ErrorKind {
+    /// The text resembles no bet.
+    UnknownBet,
+    /// The whole text is the name of either of two bets.
+    TwoBets,
+    Other,
 }
 
 impl ParseError {
     const fn new(message: String) -> Self {
-        Self { message, is_unknown_bet: false }
+        Self { message, kind: ErrorKind::Other }
     }
 
     /// Starts the message with the part of the text that it is about.
@@ -51,7 +60,12 @@ impl ParseError {
 
     /// Whether the text resembles no bet at all, so that the error has no hint.
     pub const fn is_unknown_bet(&self) -> bool {
-        self.is_unknown_bet
+        matches!(self.kind, ErrorKind::UnknownBet)
+    }
+
+    /// Whether the text is a name that two bets have, such as `no 4`.
+    pub const fn names_two_bets(&self) -> bool {
+        matches!(self.kind, ErrorKind::TwoBets)
     }
 }
 
@@ -106,6 +120,7 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), ParseError> {
             Err(ParseError::new(format!("how many chips? Add them, such as \"{whole} 12\"")))
         }
         (Ok(_), Err(error), Err(_)) => Err(error.about(amount)),
+        (Err(_), _, Err(error)) if error.names_two_bets() => Err(error),
         (Err(error), Ok(_), Err(_)) => Err(error.about(&name)),
         (Err(_), Err(_), Err(error)) => Err(error),
     }
@@ -125,6 +140,7 @@ pub fn part(text: &str) -> Result<(Typed, Option<Chips>), ParseError> {
         (_, _, Ok(whole)) => Ok((whole, None)),
         (Ok(typed), Ok(amount), Err(_)) => Ok((typed, Some(amount))),
         (Ok(_), Err(error), Err(_)) => Err(error.about(amount)),
+        (Err(_), _, Err(error)) if error.names_two_bets() => Err(error),
         (Err(error), Ok(_), Err(_)) => Err(error.about(&name)),
         (Err(_), Err(_), Err(error)) => Err(error),
     }

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::super::{Bet, Number, UnknownBetError};
-use super::ParseError;
+use super::{ErrorKind, ParseError};
 
 /// Filler words, which are ignored: `a bet on the 6`.
 const FILLERS: [&str; 9] = ["a", "and", "behind", "bet", "bets", "my", "number", "on", "the"];
@@ -108,8 +108,18 @@ pub(super) fn read(text: &str) -> Result<Bet, ParseError> {
         return Ok(Bet::Place(number));
     }
     let family = renamed(&typed);
-    let found = find(&typed).or_else(|| find(family.as_deref()?));
-    found.ok_or_else(|| unknown(family.as_deref().unwrap_or(&typed)))
+    match find(&typed).or_else(|| find(family.as_deref()?)) {
+        // At a casino, `no 4` calls a lay, and its amount includes the commission.
+        Some(Bet::No(on)) if Number::POINTS.contains(&on) && !lower.contains("no:") => {
+            let message = format!(
+                "this could be a lay or the bet no:{on}: write \"lay {on}\" with the stake less \
+                 its commission, or \"no:{on}\""
+            );
+            Err(ParseError { message, kind: ErrorKind::TwoBets })
+        }
+        Some(bet) => Ok(bet),
+        None => Err(unknown(family.as_deref().unwrap_or(&typed))),
+    }
 }
 
 /// The bet with this key.
@@ -219,7 +229,7 @@ fn unknown(typed: &str) -> ParseError {
     near.dedup_by_key(|(_, bet)| *bet);
     let nearest = near.first().map_or(usize::MAX, |(distance, _)| *distance);
     if nearest > typed.len() / 3 {
-        return ParseError { message: UnknownBetError.to_string(), is_unknown_bet: true };
+        return ParseError { message: UnknownBetError.to_string(), kind: ErrorKind::UnknownBet };
     }
     let near = near.iter().filter(|(distance, _)| *distance == nearest).take(3);
     let near: Vec<String> = near.map(|(_, bet)| bet.to_string()).collect();

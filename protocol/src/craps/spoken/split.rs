@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::super::Number;
 use super::amount::{chips, is_marked, is_unit};
 use super::name::{has_number, number};
 use super::{ParseError, bet};
@@ -41,6 +42,14 @@ pub(super) fn split(text: &str) -> Result<Option<(String, &str)>, ParseError> {
         if may_start_with_amount(name, amount) {
             return Err(ambiguous());
         }
+        if let (Some(first), Some(second)) = (point(name), point(amount))
+            && first != second
+        {
+            return Err(ParseError::new(format!(
+                "either number could be the amount: write \"{second} on the {first}\" or \
+                 \"{first} on the {second}\""
+            )));
+        }
     }
     Ok(Some((name.into(), amount)))
 }
@@ -55,6 +64,11 @@ pub(super) fn ambiguous() -> ParseError {
     let message = "cannot tell the amount from the bet's number: name one bet, such as \"place 5\", \
                    or with an amount \"10 on place 5\"";
     ParseError::new(message.into())
+}
+
+/// The point whose digits `text` consists of.
+fn point(text: &str) -> Option<Number> {
+    text.parse().ok().filter(|number| Number::POINTS.contains(number))
 }
 
 /// The texts before and after the first word `on`.

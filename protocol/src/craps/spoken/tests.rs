@@ -1,24 +1,52 @@
 use std::string::ToString as _;
 
-use super::super::{Dice, Moment, Player, Rules, Table};
+use super::super::{Dice, Moment, Number, Player, Rules, Table};
 use super::*;
 
 fn named(text: &str) -> String {
     bet(text).map_or_else(|error| format!("! {error}"), |typed| typed.to_string())
 }
 
+/// The name of a bet with spaces for its punctuation, unless that is also the call for a lay.
+fn spaced(bet: Bet) -> String {
+    match bet {
+        Bet::No(on) if Number::POINTS.contains(&on) => bet.to_string(),
+        _ => bet.to_string().replace([':', '_'], " "),
+    }
+}
+
+#[test]
+fn calls_with_two_meanings_are_refused_with_both_spellings() {
+    for (text, spellings) in [
+        ("no 4", ["\"lay 4\"", "\"no:4\""]),
+        ("No Four 41", ["\"lay 4\"", "\"no:4\""]),
+        ("20 on no10", ["\"lay 10\"", "\"no:10\""]),
+        ("10 5", ["\"5 on the 10\"", "\"10 on the 5\""]),
+    ] {
+        for error in [stake(text).unwrap_err(), part(text).unwrap_err()] {
+            assert!(spellings.iter().all(|it| error.to_string().contains(it)), "{text}: {error}");
+        }
+    }
+    for text in ["no:4 41", "lay 4 40", "no 2 6", "no pass 5", "5 5", "10 $5", "5 on the 10"] {
+        assert!(stake(text).is_ok(), "{text}");
+    }
+}
+
 #[test]
 fn bet_names_parse_in_any_case_and_punctuation() {
     for own in Bet::all() {
         let name = own.to_string();
-        let dresses = [name.clone(), name.to_uppercase(), name.replace([':', '_'], " ")];
+        let dresses = [name.clone(), name.to_uppercase(), spaced(own)];
         for dress in dresses {
             assert_eq!(bet(&dress), Ok(Typed::Bet(own)), "{dress}");
         }
         let tight = name.replace([':', '_', '-'], "");
         match bet(&tight) {
             Ok(typed) => assert_eq!(typed, Typed::Bet(own), "{tight}"),
-            Err(_) => assert!(["hop11", "hop12"].contains(&&*tight), "{tight}"),
+            Err(error) => {
+                let has_two_meanings = ["hop11", "hop12"].contains(&&*tight);
+                assert!(has_two_meanings || error.names_two_bets(), "{tight}");
+            }
         }
     }
 }
@@ -180,12 +208,16 @@ fn ratios_and_multiples_are_read_as_houses_write_them() {
         assert_eq!(ratio(text), None, "{text}");
     }
     let standard = Some(Rules::default().odds);
-    for text in ["3-4-5x", "3/4/5", "345x", "3x-4x-5x", "3-4-5x odds"] {
+    for text in ["3-4-5x", "3/4/5", "345x", "3x-4x-5x", "3x 4x 5x", "3, 4, 5x", "3-4-5x odds"] {
         assert_eq!(odds_multiples(text), standard, "{text}");
     }
     let tenfold = odds_multiples("10x").unwrap();
     assert_eq!(tenfold.six_eight.to_string(), "10:1");
     assert_eq!([odds_multiples("3-4x"), odds_multiples("x"), odds_multiples("much")], [None; 3]);
+    for text in ["2 1/2x", "1-1/2 odds", "123x", "235", "1,000,000x"] {
+        assert_eq!(odds_multiples(text), None, "{text}");
+    }
+    assert!(["100x", "1000x", "2-1-2x", "0-0-0x"].iter().all(|it| odds_multiples(it).is_some()));
 }
 
 #[test]
@@ -266,7 +298,7 @@ fn amount_and_number_never_change_places() {
 #[test]
 fn every_bet_takes_any_amount_in_both_documented_orders() {
     for own in Bet::all() {
-        let name = own.to_string().replace([':', '_'], " ");
+        let name = spaced(own);
         for amount in [4, 25] {
             for text in [format!("{name} {amount}"), format!("{amount} on {name}")] {
                 assert_eq!(stake(&text), Ok((Typed::Bet(own), Chips(amount))), "{text}");

@@ -1,7 +1,5 @@
 //! Finds the lines of a scenario that have another plausible meaning. Nothing here affects a run.
 
-use bitcraps_api::ambiguity::{self, read_as};
-
 use super::{Entry, NetworkOptions, Scenario};
 
 const ONE_LIST: &str = "write all names in one list";
@@ -89,8 +87,17 @@ fn quantity(Entry { key, value, .. }: &Entry) -> Option<String> {
     // Three decimals are usual for seconds and percentages, but not for these units.
     value.trim_start_matches('~').split("..").map(str::trim).find_map(|end| {
         let number = ["ms", "us", "ppm"].into_iter().find_map(|unit| end.strip_suffix(unit));
-        ambiguity::decimal(number.unwrap_or(end).trim_end())
+        let number = number.unwrap_or(end).trim_end();
+        let (whole, fraction) = number.split_once('.')?;
+        let is_grouped = fraction.len() == 3 && matches!(whole.parse::<u16>(), Ok(1..=999));
+        let advice = format!("write {whole}{fraction} if the dot separates thousands");
+        is_grouped
+            .then(|| read_as(number, number.trim_end_matches('0').trim_end_matches('.'), &advice))
     })
+}
+
+fn read_as(text: &str, taken: &str, advice: &str) -> String {
+    bitcraps_api::user_text::line(&format!("{text:?} is read as {taken}: {advice}"))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The routes that spend chips: transactions and invitations.
 
-use bitcraps_api::{rounding, saved_text, table_not_found};
+use bitcraps_api::table_not_found;
 use bitcraps_protocol::chain::{Operation, TableAction};
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::node::Node;
@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::{Answer, Context, Guest, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
-use crate::api::warnings::{self, Subject, Warning};
+use crate::api::warnings::{self};
 use crate::api::{
     CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, light,
 };
@@ -19,11 +19,8 @@ pub(super) fn parse_spending<T: DeserializeOwned>(
     body: &[u8],
     context: &Context<'_>,
 ) -> Result<T, RequestError> {
-    let request = parse(body)?;
-    // The parsed request no longer shows whether an amount was a number or a string.
-    let texts = rounding::warning_in(body).into_iter().chain(saved_text::ambiguities(body));
-    context.warn(texts.map(about_value));
-    Ok(request)
+    let _ = context;
+    parse(body)
 }
 
 /// Like [`parse_spending`], and also checks house rules.
@@ -32,15 +29,8 @@ pub(super) fn parse_transaction(
     context: &Context<'_>,
 ) -> Result<TransactionRequest, RequestError> {
     let request: TransactionRequest = parse_spending(body, context)?;
-    if matches!(request.operation, OperationRequest::OpenTable { .. }) {
-        context.warn(saved_text::repeated_key_warning(body).map(about_value));
-    }
     context.warn(warnings::of_operation(&request.operation));
     Ok(request)
-}
-
-const fn about_value(text: String) -> Warning {
-    Warning { subject: Subject::Value, text }
 }
 
 impl Service {

@@ -1,6 +1,5 @@
 //! Parses the options that follow a bet: limits, skipped numbers and progressions.
 
-use bitcraps_api::ambiguity::read_as;
 use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, spoken};
 
 use super::super::calls::{amount, place_unit};
@@ -12,6 +11,10 @@ const MAX_PRESSES: u32 = 60;
 const UNLIKELY_FALL: u64 = 50;
 /// The largest factor between consecutive stakes of an ordinary progression.
 const ORDINARY_FACTOR: u64 = 10;
+/// The largest first and second numbers of a list that could count units, as `1 3 2 6` does.
+const MAX_UNITS: [u64; 2] = [3, 10];
+const SAME_BET: &str = "same bet keeps the last step of a progression: to keep the stake for one \
+                        step, list the stakes, as in on a win 1x 2x";
 const EXAMPLES: &str = "press, press one unit, on a win 20 30, double on a loss or at most 2";
 
 /// An option of the preceding bets.
@@ -132,9 +135,24 @@ pub(super) fn explain(text: &str, reason: String) -> String {
 }
 
 impl BetOption {
-    /// Applies the option to `flat`, and appends a message to `warnings` for each ambiguous stake.
-    pub(super) fn apply(&self, flat: &mut Flat, warnings: &mut Vec<String>) -> Result<(), String> {
+    /// Fails if the option cannot come after `earlier` ones of the same call.
+    pub(super) fn check_order(&self, earlier: &[Self]) -> Result<(), String> {
+        let changes_stake = matches!(self, Self::Progression(..) | Self::Step(_) | Self::Repeat);
+        if changes_stake && earlier.iter().any(|option| matches!(option, Self::Same)) {
+            return Err(SAME_BET.into());
+        }
+        Ok(())
+    }
+
+    /// Applies the option to `flat`.
+    pub(super) fn apply(&self, flat: &mut Flat) -> Result<(), String> {
         match self {
+            Self::Limit(most, None) if *most > Number::ALL.len() => {
+                return Err(format!(
+                    "a limit counts bets, so {most} has no effect: to limit the stake, list the \
+                     stakes, as in on a win 2x 4x"
+                ));
+            }
             Self::Limit(most, counting) => {
                 let has_several = matches!(flat.bet, Bet::Come | Bet::DontCome | Bet::Place(_));
                 if !has_several && counting.is_none() {
@@ -155,7 +173,7 @@ impl BetOption {
                 return Err("a bet can have one progression: remove the other".into());
             }
             Self::Progression(on, change) => {
-                let steps = change.steps(flat, warnings)?;
+                let steps = change.steps(flat)?;
                 let repeats = matches!(change, Change::Series(_));
                 flat.progression = Some(Progression { on: *on, steps, repeats });
             }
@@ -174,7 +192,7 @@ impl BetOption {
             Self::Step(word) => {
                 if let Some(Progression { steps: Steps::Listed(steps), .. }) = &mut flat.progression
                 {
-                    push_steps(steps, flat.amount, word, warnings)?;
+                    push_steps(steps, flat.amount, word)?;
                 }
             }
             Self::Repeat => match &mut flat.progression {
@@ -185,20 +203,26 @@ impl BetOption {
                         .into());
                 }
             },
-            Self::Same => {}
+            Self::Same => match &flat.progression {
+                Some(Progression { steps: Steps::Listed(_), repeats: false, .. }) | None => {}
+                Some(_) => return Err(SAME_BET.into()),
+            },
         }
         Ok(())
     }
 }
 
 impl Change {
-    fn steps(&self, flat: &Flat, warnings: &mut Vec<String>) -> Result<Steps, String> {
+    fn steps(&self, flat: &Flat) -> Result<Steps, String> {
         match (self, flat.bet) {
             (Self::Steps(steps), _) => Ok(steps.clone()),
             (Self::Listed(words), _) => {
                 let mut steps = Vec::new();
                 for word in words {
-                    push_steps(&mut steps, flat.amount, word, warnings)?;
+                    push_steps(&mut steps, flat.amount, word)?;
+                }
+                if !words.iter().any(|word| word.contains(['$', '€', '£', '¥'])) {
+                    check_plain_list(&steps, flat.amount)?;
                 }
                 Ok(Steps::Listed(steps))
             }
@@ -294,17 +318,37 @@ fn series(text: &str) -> Option<Vec<u64>> {
     numbers.collect::<Option<Vec<u64>>>().filter(|numbers| numbers.len() > 1)
 }
 
+/// Refuses a list of bare numbers that starts as a series with dashes does: with the first stake, or
+/// with a few units.
+fn check_plain_list(steps: &[Step], Chips(stake): Chips) -> Result<(), String> {
+    let chips = steps.iter().map(|step| match step {
+        Step::Chips(Chips(chips)) => Some(*chips),
+        Step::Times(_) => None,
+    });
+    let Some(chips) = chips.collect::<Option<Vec<u64>>>() else { return Ok(()) };
+    let first = chips[0];
+    if first == stake {
+        return Err(format!(
+            "the list could include the first stake or follow it: join a cycle with dashes, as in \
+             {first}-{}, or start with ${first} to bet {first} twice",
+            chips.get(1).copied().unwrap_or(first.saturating_mul(2))
+        ));
+    }
+    if first < stake && chips.iter().zip(MAX_UNITS).all(|(chips, most)| *chips <= most) {
+        return Err(format!(
+            "the list could count units or chips: write units like 1-3-2-6 or 2x 4x, or start \
+             with ${first} for chips"
+        ));
+    }
+    Ok(())
+}
+
 /// Appends the steps of `word` to those of a bet whose stake starts at `first`.
 ///
-/// A comma that could separate either thousands or steps separates thousands, with a warning. It is
+/// A comma that could separate either thousands or steps separates thousands. It is
 /// refused only if the steps would be an ordinary progression, as `75,100` is after 50. One stake
 /// would then be at least 100 times the previous one.
-fn push_steps(
-    steps: &mut Vec<Step>,
-    first: Chips,
-    word: &str,
-    warnings: &mut Vec<String>,
-) -> Result<(), String> {
+fn push_steps(steps: &mut Vec<Step>, first: Chips, word: &str) -> Result<(), String> {
     let stake = |step: &Step| match step {
         Step::Chips(chips) => chips.0,
         Step::Times(times) => first.0.saturating_mul(*times),
@@ -320,8 +364,6 @@ fn push_steps(
                     "{word:?} could be one stake or several: write {joined} or {spaced}"
                 ));
             }
-            let advice = format!("write {joined} or {spaced}");
-            warnings.push(read_as(word, "one stake, but could be several", &advice));
             steps.push(one);
         }
         (Err(_), Some(several)) => steps.extend(several),

@@ -9,7 +9,6 @@ use bitcraps_protocol::rng::Rng;
 
 use super::super::bettor::Bettor;
 use super::super::part::origin;
-use super::super::warnings::Note;
 use super::super::{Order, Stakes, Stop, Strategy};
 use super::{Kind, Plan, Roll, Tally};
 use crate::hands::BadLine;
@@ -145,13 +144,14 @@ impl<'a> Player<'a> {
             self.strategy.list_missing(point, &self.up, odds, notes, &mut self.missing);
             let mut is_done = true;
             for (at, &(part, bet, amount)) in self.missing.iter().enumerate() {
+                // As at a real table, the first line makes the bet, and it is then up.
+                if self.missing[..at].iter().any(|(_, earlier, _)| *earlier == bet) {
+                    continue;
+                }
                 match hand.bet(bet, amount) {
                     Ok(()) => {
                         *self.tally.made.entry((bet, amount, point)).or_default() += 1;
                         notes.mark_used(part);
-                        if self.missing[..at].iter().any(|(_, earlier, _)| *earlier == bet) {
-                            notes.note(part, Note::Added { bet });
-                        }
                         // Only put bets can take odds immediately.
                         is_done &= !matches!(bet, Bet::Put(_));
                     }

@@ -17,8 +17,8 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 /// The bets of one call and their stakes, written as `pass 10`, `place 6 12` or `44 inside`.
 #[derive(Debug)]
 pub(crate) enum Stake {
-    /// The bets, and a warning if the call could mean others.
-    Known(Vec<(Typed, Chips)>, Option<String>),
+    /// A call whose bets are the same at any table.
+    Known(Vec<(Typed, Chips)>),
     /// A call such as `27 across`, whose bets depend on the table's point.
     ByPoint(String),
 }
@@ -79,7 +79,7 @@ impl FromStr for Stake {
         let fits = |point: &Number| calls::parse_with_point(text, Some(*point)).is_ok();
         match calls::parse(text) {
             Err(_) if Number::POINTS.iter().any(fits) => Ok(Self::ByPoint(text.to_owned())),
-            stakes => Ok(Self::Known(stakes?, calls::warning(text))),
+            stakes => Ok(Self::Known(stakes?)),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The display names of keys, players and bets.
 
 use bitcraps_host::api::PlayerView;
-use bitcraps_protocol::craps::Bet;
+use bitcraps_protocol::craps::{Bet, Number};
 
 use super::plain;
 
@@ -25,6 +25,8 @@ pub(crate) fn who(view: &PlayerView, key: &str) -> String {
 pub(crate) fn spoken_name(bet: Bet) -> String {
     match bet {
         Bet::PassOdds => "odds".to_owned(),
+        // `no 4` is also the call for a lay.
+        Bet::No(on) if Number::POINTS.contains(&on) => bet.to_string(),
         other => other.to_string().replace([':', '_'], " ").replace("dont", "don't"),
     }
 }

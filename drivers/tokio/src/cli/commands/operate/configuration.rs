@@ -22,14 +22,14 @@ pub(crate) fn run(command: ConfigCommand, flags: Overrides, output: Output) -> a
     match command {
         ConfigCommand::Show => show(flags, output),
         ConfigCommand::Check => {
-            let LoadedSettings { settings: config, warnings, .. } =
+            let LoadedSettings { settings: config, ignored, .. } =
                 Settings::load(flags, variables())?;
-            for warning in warnings.into_iter().chain(target_warning(&config, None)) {
+            for warning in ignored.into_iter().chain(target_warning(&config, None)) {
                 aside(&format!("warning: {warning}"));
             }
             let problems = plugin::missing_programs(&config);
             if !problems.is_empty() {
-                return Err(Problems { problems, warnings: Vec::new() }.into());
+                return Err(Problems { problems }.into());
             }
             output.answer(&json!({ "ok": true }), || "the configuration is valid".into())
         }
@@ -44,10 +44,10 @@ pub(crate) fn run(command: ConfigCommand, flags: Overrides, output: Output) -> a
 fn show(flags: Overrides, output: Output) -> anyhow::Result<()> {
     let (loaded, settings) = Settings::explain(flags, variables());
     let (problems, warnings) = match &loaded {
-        Ok(LoadedSettings { settings: config, warnings, .. }) => {
-            (Vec::new(), warnings.iter().cloned().chain(target_warning(config, None)).collect())
+        Ok(LoadedSettings { settings: config, ignored, .. }) => {
+            (Vec::new(), ignored.iter().cloned().chain(target_warning(config, None)).collect())
         }
-        Err(Problems { problems, warnings }) => (problems.clone(), warnings.clone()),
+        Err(Problems { problems }) => (problems.clone(), Vec::new()),
     };
     let view = SettingsView { settings, problems, warnings };
     output.answer(&view, || {

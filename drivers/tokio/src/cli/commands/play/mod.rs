@@ -69,12 +69,7 @@ async fn bet(
     change: Change,
 ) -> anyhow::Result<()> {
     let stakes = match stake {
-        Stake::Known(stakes, warning) => {
-            if let Some(warning) = warning {
-                aside(&format!("warning: {warning}"));
-            }
-            stakes
-        }
+        Stake::Known(stakes) => stakes,
         Stake::ByPoint(call) => {
             let point = session.client.table(table).await?.point.and_then(Number::from_total);
             calls::parse_with_point(&call, point).map_err(Usage)?

@@ -1,11 +1,10 @@
 //! `odds`: the exact odds and house edge of bets.
 
-use bitcraps_host::ambiguity;
 use bitcraps_host::api::{OddsView, Share};
 use bitcraps_protocol::craps::spoken::whole_bet;
 
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, aside};
+use crate::cli::output::Output;
 use crate::cli::{args, house_rules};
 
 /// Prints the odds of one bet, or of every bet that the rules allow.
@@ -17,9 +16,6 @@ pub(crate) fn run(arguments: &args::Odds, output: Output) -> anyhow::Result<()> 
     }
     let typed = arguments.bet.join(" ");
     let bet = whole_bet(&typed).map_err(|error| Usage(format!("{typed:?}: {error}")))?;
-    if let Some(warning) = ambiguity::bet(&typed, bet) {
-        aside(&format!("warning: {warning}"));
-    }
     let not_offered = || Usage(format!("these rules do not allow {bet}"));
     let view = OddsView::of(bet, &rules).ok_or_else(not_offered)?;
     output.answer(&view, || in_words(&view))

@@ -48,12 +48,12 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     let mut checks = Vec::new();
     let has_valid_settings = loaded.is_ok();
     let mut config = match loaded {
-        Ok(LoadedSettings { settings: config, warnings, .. }) => {
-            let state = if warnings.is_empty() { "valid".into() } else { warnings.join("; ") };
+        Ok(LoadedSettings { settings: config, ignored, .. }) => {
+            let state = if ignored.is_empty() { "valid".into() } else { ignored.join("; ") };
             checks.push(CheckView::passed("settings", &state));
             config
         }
-        Err(Problems { problems, .. }) => {
+        Err(Problems { problems }) => {
             let next = "fix them; `bitcraps config show` lists the source of each";
             checks.push(CheckView::failed("settings", problems.join("; "), None, next));
             // Run the remaining checks with the defaults and only the data directory set.

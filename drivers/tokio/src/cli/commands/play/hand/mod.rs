@@ -42,30 +42,19 @@ async fn export(session: &Session, table: u32) -> anyhow::Result<()> {
 fn play(arguments: &HandPlay) -> anyhow::Result<()> {
     let rules = rules(arguments.rules.as_deref())?;
     let output = &mut BufWriter::new(io::stdout().lock());
-    let warn = &mut |warning: String| aside(&format!("warning: {warning}"));
     let played = if arguments.file.as_os_str() == "-" {
-        hands::play_with_warning(
-            &mut io::stdin().lock(),
-            output,
-            &rules,
-            arguments.keep_going,
-            warn,
-        )
+        hands::play(io::stdin().lock(), output, &rules, arguments.keep_going)
     } else {
         let file = File::open(&arguments.file)
             .with_context(|| format!("cannot read {}", arguments.file.display()))?;
-        hands::play_with_warning(
-            &mut BufReader::new(file),
-            output,
-            &rules,
-            arguments.keep_going,
-            warn,
-        )
+        hands::play(BufReader::new(file), output, &rules, arguments.keep_going)
     };
     match played {
         Ok(Played { bad_lines: 0, steps }) => {
             if steps == 0 {
-                warn("nothing was played: the file has no step, such as {\"dice\": [3, 4]}".into());
+                aside(
+                    r#"warning: nothing was played: the file has no step, such as {"dice": [3, 4]}"#,
+                );
             }
             Ok(())
         }

@@ -1,15 +1,13 @@
 //! `hand simulate`: simulates a strategy over many hands.
 
-use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 use std::num::NonZero;
 use std::ops::ControlFlow;
-use std::path::Path;
 use std::sync::Mutex;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bitcraps_host::ambiguity::read_as;
 use bitcraps_host::{user_file, user_text};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_tokio::strategy::Strategy;
@@ -65,11 +63,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
     };
     printed?;
     let warn = |warning| aside(&format!("warning: {name}: {warning}"));
-    let report = report.map_err(|bad| {
-        // An ambiguous line may be the cause.
-        strategy.warnings().iter().for_each(warn);
-        Usage(format!("{name}: {bad}"))
-    })?;
+    let report = report.map_err(|bad| Usage(format!("{name}: {bad}")))?;
     let chart = Chart::of(&report.results);
     let title = if strategy.about().is_empty() { &name } else { strategy.about() };
     if let Some(path) = &arguments.svg {
@@ -85,34 +79,13 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
 
 /// Reads a strategy from a file or standard input, or looks up a built-in one.
 fn read(name: &str) -> anyhow::Result<Strategy> {
-    let text = match name {
-        "-" => user_file::read_stdin(Strategy::MAX_BYTES),
-        path => user_file::read_text(Path::new(path), Strategy::MAX_BYTES),
+    let strategy = match name {
+        "-" => user_file::read_stdin(Strategy::MAX_BYTES)
+            .map_err(|error| error.to_string())
+            .and_then(|text| Strategy::parse(text.as_bytes()).map_err(|bad| format!("-: {bad}"))),
+        name => Strategy::load(name),
     };
-    let error = match text.map(|text| Strategy::parse(text.as_bytes())) {
-        Ok(Ok(strategy)) => {
-            let is_path = name.contains(std::path::is_separator);
-            if !is_path && Strategy::named(name).is_some_and(|built_in| built_in != strategy) {
-                let advice = format!("rename it for the built-in strategy, or write ./{name}");
-                aside(&format!("warning: {}", read_as(name, "a file", &advice)));
-            }
-            return Ok(strategy);
-        }
-        Ok(Err(bad)) => format!("{name}: {bad}"),
-        Err(error)
-            if matches!(error.cause.kind(), ErrorKind::FileTooLarge | ErrorKind::InvalidData) =>
-        {
-            error.to_string()
-        }
-        Err(error) => match Strategy::named(name) {
-            Some(strategy) => return Ok(strategy),
-            None => {
-                let names = Strategy::names().collect::<Vec<_>>().join(", ");
-                format!("{error}; give a file, or one of: {names}")
-            }
-        },
-    };
-    Err(Usage(user_text::line(&error)).into())
+    Ok(strategy.map_err(|error| Usage(user_text::line(&error)))?)
 }
 
 /// Formats one roll of a trace.
