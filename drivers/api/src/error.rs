@@ -236,17 +236,13 @@ impl From<SubmitError> for RequestError {
     fn from(why: SubmitError) -> Self {
         let is_uncertain = matches!(
             why,
-            SubmitError::Silence
-                | SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. }))
+            SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. }))
         );
         let error = match why {
             SubmitError::Refused(refusal) => refusal.into(),
             SubmitError::Unproven(none) => none.into(),
             SubmitError::Unnamed => {
                 Self::new(Code::Refused, CauseCode::PEERS_REFUSED, why.to_string())
-            }
-            SubmitError::Silence => {
-                Self::new(Code::Refused, CauseCode::PEERS_SILENT, why.to_string())
             }
         };
         if is_uncertain { error.uncertain(None) } else { error }

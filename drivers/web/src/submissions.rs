@@ -52,10 +52,7 @@ impl Submissions {
             LightEvent::Refused {
                 submission: Some(submission), id, error, is_confirmed, ..
             } => {
-                let is_abandoned = matches!(
-                    error,
-                    SubmitError::Silence | SubmitError::Refused(CommandError::Halted)
-                );
+                let is_abandoned = error == SubmitError::Refused(CommandError::Halted);
                 let error = RequestError::from(error);
                 let answer = match self.open.get(&submission)? {
                     _ if is_confirmed => Err(error.with_effect(Effect::None, Some(id))),

@@ -158,7 +158,6 @@ codes! {
     NO_PEER = "no_peer",
     NO_PROOF = "no_proof",
     PEERS_REFUSED = "peers_refused",
-    PEERS_SILENT = "peers_silent",
 
     // Requests
     INVALID_REQUEST = "invalid_request",

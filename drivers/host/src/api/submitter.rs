@@ -399,7 +399,7 @@ fn open_id(error: &RequestError) -> Option<TransactionId> {
 /// Returns the transaction that the node still tracks after `error`: a refusal by a light node's
 /// peers that the chain has not confirmed.
 pub(super) fn pending_id(error: &RequestError) -> Option<TransactionId> {
-    let ends = [CauseCode::NONCE_USED, CauseCode::PEERS_SILENT, CauseCode::HALTED];
+    let ends = [CauseCode::NONCE_USED, CauseCode::HALTED];
     let has_ended = error.effect() == Effect::None || ends.into_iter().any(|it| error.cause.is(it));
     error.id().filter(|_| !has_ended)
 }

@@ -75,8 +75,8 @@ async fn has_no_chips(client: &Client) -> bool {
 /// Returns the error for an unconfirmed refusal of an operation that pays nothing.
 fn unconfirmed_refusal(error: &ClientError, id: &str) -> Option<RequestError> {
     let ClientError::Refused(error) = error else { return None };
-    // With these causes nobody has refused it, and it may well be final.
-    let is_lost = error.cause.is(CauseCode::NONCE_USED) || error.cause.is(CauseCode::PEERS_SILENT);
+    // With this cause nobody has refused it, and it may well be final.
+    let is_lost = error.cause.is(CauseCode::NONCE_USED);
     if error.code != Code::Refused || is_lost {
         return None;
     }
@@ -127,7 +127,6 @@ pub(super) fn is_open(error: &ClientError) -> bool {
     let is_refusal = |it: &RequestError| {
         it.id().is_none()
             && !it.cause.is(CauseCode::NONCE_USED)
-            && !it.cause.is(CauseCode::PEERS_SILENT)
             && !matches!(it.code, Code::Halted | Code::Unreachable)
     };
     error.effect() != Effect::None && !matches!(error, ClientError::Refused(it) if is_refusal(it))
@@ -215,7 +214,6 @@ mod tests {
         assert_eq!(refusal.effect(), Effect::Unknown);
         assert!(refusal.message.contains("no payment is at stake"), "{refusal}");
         assert!(worded(Code::Refused, CauseCode::NONCE_USED).is_none());
-        assert!(worded(Code::Refused, CauseCode::PEERS_SILENT).is_none());
         assert!(worded(Code::Halted, CauseCode::HALTED).is_none());
     }
 

@@ -18,8 +18,8 @@ import { h } from './dom.js';
 const NAME_BYTES = 64;
 /** The time after which the player is told that an outcome is not known yet. */
 const DELAY_MS = 8000;
-/** The causes with which the node gives up on an operation that may be final. */
-const OPEN_CAUSES = ['nonce_used', 'peers_silent'];
+/** The cause with which the node gives up on an operation that may be final. */
+const OPEN_CAUSE = 'nonce_used';
 
 /** A labelled field with the id `field-NAME`. @param {string} label @param {Record<string, unknown> & {name: string}} attributes */
 export function field(label, attributes) {
@@ -91,7 +91,7 @@ export async function execute(node, operation, onDelay) {
     return played;
   } catch (error) {
     if (!(error instanceof Refused) || error.effect !== 'unknown' || error.code === 'halted') throw error;
-    const isOpen = OPEN_CAUSES.includes(error.cause?.code ?? '');
+    const isOpen = error.cause?.code === OPEN_CAUSE;
     throw new Refused('unknown', isOpen ? joinText.notKnown : `${sentence(error)} ${joinText.notConfirmed}`);
   } finally {
     clearTimeout(timer);

@@ -93,12 +93,6 @@ pub enum SubmitError {
     /// Refused for a reason that this version does not recognise.
     #[error("the peers refused it for a reason unknown to this release: install a newer one")]
     Unnamed,
-    /// The peers, all running version 0.1.0, produced blocks without it and gave no reason.
-    #[error(
-        "it was not included in a block, and the peers' release is too old to report why: check \
-         the bet, the round and your balance"
-    )]
-    Silence,
 }
 
 impl SubmitError {

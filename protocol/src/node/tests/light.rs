@@ -311,11 +311,10 @@ fn a_new_peer_is_sent_the_transactions_in_flight() {
 }
 
 #[test]
-fn light_node_works_without_submission_responses() {
+fn payments_are_proved_although_all_responses_are_lost() {
     let mut net = Network::with_light(500);
     net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_statuses = true;
     net.play(pay(&net, 100));
-    assert_eq!(net.operate(pay(&net, 401)), Err(SubmitError::Silence));
     let submissions = [(); 3].map(|()| net.submit_light(Command::Operate(pay(&net, 100))));
     for submission in submissions {
         let id = net.answer(submission).unwrap();
@@ -350,9 +349,8 @@ proptest! {
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn exactly_the_transactions_reported_as_done_move_chips(
         steps in prop::collection::vec(step(), 1..24),
-        are_old: bool,
     ) {
-        check_payments(steps, are_old);
+        check_payments(steps);
     }
 }
 
@@ -361,13 +359,12 @@ fn a_payment_is_done_before_a_restarted_full_node_has_its_block() {
     use self::Step::{Pay, Restart, Wait};
     let mut steps = Vec::from([1, 1, 14, 126, 131, 32].map(Pay));
     steps.extend([Wait(132), Restart(1), Pay(103)]);
-    check_payments(steps, false);
+    check_payments(steps);
 }
 
 /// Takes the steps, and compares the light node's reports with its balance on the chain.
-fn check_payments(steps: Vec<Step>, are_old: bool) {
+fn check_payments(steps: Vec<Step>) {
     let mut net = Network::with_light(1000);
-    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_statuses = are_old;
     let mut submissions = Vec::new();
     for step in steps {
         match step {

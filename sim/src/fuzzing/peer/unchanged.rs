@@ -49,10 +49,7 @@ const EXCEPTIONS: [(&[&str], &[&str]); 9] = [
     (&["Rotation"], &["keyring.unverified", "privacy.keyring.unverified", "circuits.key_sync"]),
     (&["Snapshot"], &["sync.fetcher.progress.deferred", "sync.fetcher.progress.requested"]),
     // A proof of inclusion is held until its header arrives.
-    (
-        &["Included"],
-        &["outbox.sent", "outbox.has_statuses", "outbox.headers_at", "outbox.nonce_gap"],
-    ),
+    (&["Included"], &["outbox.sent", "outbox.headers_at", "outbox.nonce_gap"]),
     // A light node asks about a known transaction by sending it again, with any signature.
     (&["Transaction"], &["sync.clients", "sync.proofs.transactions"]),
     // The record of a night that the node does not follow is skipped. The rest of an answer counts,

@@ -481,7 +481,7 @@ impl Deduplicator {
         if error.effect() == Effect::None {
             let stored = self.commit(vec![(key.clone(), Some(refused(record)))]);
             stored.err().unwrap_or(error).with_effect(Effect::None, Some(id))
-        } else if error.cause.is(CauseCode::NONCE_USED) || error.cause.is(CauseCode::PEERS_SILENT) {
+        } else if error.cause.is(CauseCode::NONCE_USED) {
             undecided(id)
         } else {
             error.uncertain(Some(id))

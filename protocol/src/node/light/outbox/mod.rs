@@ -4,8 +4,7 @@
 //!
 //! The account is queried when there is something to sign and nothing is pending; later nonces
 //! count up from it. A transaction is signed only after its predecessor has been accepted by a peer
-//! or is resolved. This prevents nonce gaps, and gives peers of an older release, which never
-//! respond to transactions, one at a time.
+//! or is resolved. This prevents nonce gaps.
 
 mod dry_runs;
 mod effects;
@@ -37,7 +36,6 @@ use crate::node::common::extension::{BLOCK_LEAVES, Extension, PeerCapabilities};
 use crate::node::common::output::{LightEvent, QueryError, SubmissionId, SubmitError};
 use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
 use crate::time::Time;
-use crate::wire::limits;
 use dry_runs::{DryRuns, Verdict};
 use effects::Effects;
 use search::Search;
@@ -104,22 +102,12 @@ pub(crate) struct Outbox {
     headers_at: Time,
     /// The number of nonces to skip until the first own transaction is accepted.
     nonce_gap: u64,
-    /// The highest nonce that was signed here.
-    last_signed: Nonce,
     /// The height of the newest own transaction that is known to be final.
     last_final: Height,
-    /// The highest nonce that the previous process may have left pending. Set when the first own
-    /// transaction is signed, or compared with the account.
-    inherited: Option<Nonce>,
-    /// The highest nonce of an abandoned transaction. It is not reused, because without a peer's
-    /// proof two transactions with one nonce cannot be told apart.
-    abandoned: Nonce,
-    /// Whether any peer has responded to a transaction. Those of an older release never do.
-    has_statuses: bool,
-    /// Simulates peers of an older release, which never respond to transactions.
+    /// Simulates the loss of every response to a transaction.
     #[cfg(test)]
     pub(crate) ignores_statuses: bool,
-    /// Simulates peers of an older release, which have no capabilities.
+    /// Simulates peers without capabilities.
     #[cfg(test)]
     pub(crate) ignores_capabilities: bool,
     next: SubmissionId,
@@ -167,11 +155,7 @@ impl Outbox {
             query_at: now,
             headers_at: now,
             nonce_gap,
-            last_signed: Nonce(0),
             last_final: Height(0),
-            inherited: None,
-            abandoned: Nonce(0),
-            has_statuses: false,
             #[cfg(test)]
             ignores_statuses: false,
             #[cfg(test)]
@@ -232,8 +216,7 @@ impl Outbox {
             self.outputs.push_back(Output::Submitted(submission, Ok(transaction.id())));
             return Ok(submission);
         }
-        let sent = Sent::new(transaction, Report::Due(submission), now, height);
-        self.track(Sent { is_presigned: true, ..sent });
+        self.track(Sent::new(transaction, Report::Due(submission), now, height));
         Ok(submission)
     }
 
@@ -416,7 +399,6 @@ impl Outbox {
                 Verdict::Sign => {}
             }
             let (operation, account) = (next.operation, account.unwrap_or_default());
-            self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
             let (nonce, height) = (self.next_nonce(account.nonce), follower.height());
             // A refused operation that is repeated at the same height must be another transaction.
             let refused = self.sent.values().filter(|sent| sent.slot() == (own, nonce));
@@ -472,21 +454,11 @@ impl Outbox {
         let pending = self.sent.values().filter(|sent| !sent.is_refused()).map(Sent::slot);
         let own = pending.filter(|(sender, _)| *sender == self.signer.peer());
         let last = own.map(|(_, nonce)| nonce).max().unwrap_or_default().max(used);
-        // Abandoned nonces are skipped only while the result stays well within the allowed gap.
-        let is_near = self.abandoned.0 <= used.0.saturating_add(limits::NONCE_GAP / 2);
-        let last = if is_near { last.max(self.abandoned) } else { last };
         Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap))
     }
 
     fn track(&mut self, mut sent: Sent) {
         let (sender, nonce) = sent.slot();
-        for other in self.sent.values_mut().filter(|other| other.slot() == (sender, nonce)) {
-            (other.has_unique_nonce, sent.has_unique_nonce) = (false, false);
-        }
-        if sender == self.signer.peer() {
-            sent.has_unique_nonce &= nonce > self.last_signed;
-            self.last_signed = self.last_signed.max(nonce);
-        }
         if let Some(known) = self.accounts.get(&sender)
             && known.used_nonce() < nonce
         {

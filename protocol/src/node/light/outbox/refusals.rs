@@ -99,14 +99,7 @@ impl Outbox {
                 self.on_refused(&id, error);
                 self.confirm_refusal(&id, height);
             } else if self.now >= sent.since + INCLUSION_TIMEOUT {
-                // Peers of release 0.1.0 never respond, even when they refuse.
-                let was_skipped = sent.has_missed_blocks(height)
-                    && !(self.has_statuses || sent.statuses.is_empty() || sent.used.is_some());
-                if was_skipped && sent.submission().is_some() {
-                    self.abandon(&id);
-                } else {
-                    self.accept(&id);
-                }
+                self.accept(&id);
             }
         }
     }
@@ -194,16 +187,6 @@ impl Outbox {
         {
             let oldest = oldest.transaction.id();
             self.sent.remove(&oldest);
-        }
-    }
-
-    /// Gives up on a transaction that silent peers have left out of their blocks.
-    fn abandon(&mut self, id: &TransactionId) {
-        self.report_unconfirmed(id, SubmitError::Silence);
-        let Some(sent) = self.sent.remove(id) else { return };
-        let (sender, nonce) = sent.slot();
-        if sender == self.signer.peer() {
-            self.abandoned = self.abandoned.max(nonce);
         }
     }
 

@@ -13,7 +13,6 @@ use crate::chain::{Item, Nonce, Operation, Rejection, Transaction, TransactionId
 use crate::event::{Fault, LinkId, Notice};
 use crate::light::{Follower, RejectReason, SubmitStatus};
 use crate::node::common::output::{LightEvent, SubmitError};
-use crate::wire::limits;
 
 impl Outbox {
     /// Records a peer's response to a transaction.
@@ -29,7 +28,6 @@ impl Outbox {
         if self.ignores_statuses {
             return;
         }
-        self.has_statuses = true;
         // The peer has, or has had, a copy to relay.
         sent.is_exposed |= !matches!(&status, SubmitStatus::Refused(reason)
             if !matches!(reason.read(), Some(RejectReason::Rejected(Rejection::NonceUsed { .. }))));
@@ -88,10 +86,6 @@ impl Outbox {
                 continue;
             }
             let (height, last) = (known.height, known.used_nonce());
-            // The transaction may have been signed elsewhere.
-            if sender == self.signer.peer() {
-                self.inherited.get_or_insert(Nonce(last.0.saturating_add(limits::NONCE_GAP)));
-            }
             if last < nonce {
                 sent.note_unused(height);
                 let round_passed = sent.refusal.as_ref().and_then(|refusal| refusal.round_passed);
@@ -109,33 +103,19 @@ impl Outbox {
             let is_searched = sent.searched >= used.height;
             if is_searched && sent.is_absent_below {
                 self.rule_out(&id, nonce_used(last));
-            } else if is_searched && self.now >= used.at + STATUS_TIMEOUT
-                || !self.has_statuses
-                    && sender == self.signer.peer()
-                    && Some(nonce) > self.inherited
-            {
+            } else if is_searched && self.now >= used.at + STATUS_TIMEOUT {
                 self.resolve_without_proof(&id);
             }
         }
     }
 
-    /// Resolves a transaction whose nonce is used, when no peer can prove by which. It is final if
-    /// nothing else can have been signed with that nonce, short of a second device with the key.
+    /// Ends a transaction whose nonce is used, when no peer can prove by which. Its effect stays
+    /// open: an earlier process, or another device with the key, may have used the nonce.
     pub(super) fn resolve_without_proof(&mut self, id: &TransactionId) {
         let Some(sent) = self.sent.get(id) else { return };
-        let (sender, nonce) = sent.slot();
-        let (Some(used), Some(known)) = (sent.used, self.accounts.get(&sender)) else { return };
-        let last = known.used_nonce();
-        let may_collide = sent.is_presigned || Some(nonce) <= self.inherited;
-        // Peers that never respond leave no choice but to assume that nothing has collided.
-        // That is too bold for a retry from an earlier process, and for the no-op of a fresh read.
-        let is_retry = sender == self.signer.peer() && sent.is_presigned && !sent.is_absent_below;
-        let needs_proof = may_collide && (self.has_statuses || is_retry)
-            || sent.transaction.transaction().does_nothing();
-        if last == nonce && sent.has_unique_nonce && !needs_proof {
-            return self.finish(id, used.height);
-        }
-        let error = SubmitError::Refused(nonce_used(last).into());
+        let (sender, _) = sent.slot();
+        let (Some(_), Some(known)) = (sent.used, self.accounts.get(&sender)) else { return };
+        let error = SubmitError::Refused(nonce_used(known.used_nonce()).into());
         if sent.submission().is_some() {
             self.report_unconfirmed(id, error.clone());
         }

@@ -22,7 +22,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The number of failed requests per peer after which a search ends. Counting requests instead of
 /// time lets a search outlast an outage, or a phone's sleep.
 const ATTEMPTS_PER_PEER: usize = 4;
-/// The number of timeouts in which silent peers of an older release can still prove a recent block.
+/// The number of timeouts in which silent peers can still prove a recent block.
 const ATTEMPTS_WHILE_SILENT: usize = 10;
 
 /// The search for the blocks above one height.
@@ -41,16 +41,11 @@ impl Outbox {
     /// Records a peer's capabilities. A search may have waited for them.
     pub(crate) fn on_capabilities(&mut self, now: Time, link: LinkId, names: Names) {
         #[cfg(test)]
-        let names = if self.ignores_statuses || self.ignores_capabilities {
-            Names::default()
-        } else {
-            names
-        };
+        let names = if self.ignores_capabilities { Names::default() } else { names };
         let Some(peer) = self.peers.get_mut(&link) else { return };
         let is_first = peer.serves_leaves().is_none();
         peer.capabilities.set(names);
         let serves_leaves = peer.serves_leaves() == Some(true);
-        self.has_statuses |= serves_leaves;
         if is_first && self.search.link.is_none() {
             self.search.timeout = if serves_leaves {
                 // No peer has been asked yet, so this one is asked at once.
@@ -139,7 +134,7 @@ impl Outbox {
         let is_unanswered = |sent: &Sent| {
             sent.searched.next() == from && sent.statuses.values().all(Option::is_none)
         };
-        let awaits_proof = self.has_statuses && self.sent.values().any(is_unanswered);
+        let awaits_proof = self.sent.values().any(is_unanswered);
         (ATTEMPTS_PER_PEER * servers).max(if awaits_proof { ATTEMPTS_WHILE_SILENT } else { 1 })
     }
 }

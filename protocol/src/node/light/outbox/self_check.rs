@@ -38,14 +38,6 @@ impl Outbox {
         let links = sent.statuses.keys().chain(sent.proofs.keys());
         open.include("a peer's response to a transaction", links.copied())?;
         due_within("a transaction's resend", Some(sent.resend_at), now, Duration::from_secs(16))?;
-        let (sender, nonce) = sent.slot();
-        if sender == self.signer.peer() {
-            ensure!(nonce <= self.last_signed, "an own nonce in flight counts as never signed");
-        }
-        if sent.has_unique_nonce {
-            let rivals = self.sent.values().filter(|other| other.slot() == sent.slot());
-            ensure!(rivals.count() == 1, "a nonce of two transactions counts as unique");
-        }
         Ok(())
     }
 

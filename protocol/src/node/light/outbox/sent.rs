@@ -31,10 +31,6 @@ pub(super) struct Sent {
     pub(super) statuses: Statuses,
     pub(super) resend_at: Time,
     pub(super) interval: Duration,
-    /// Whether no other transaction was signed here with its nonce.
-    pub(super) has_unique_nonce: bool,
-    /// Whether it was signed before its submission, perhaps long ago.
-    pub(super) is_presigned: bool,
     /// Whether a copy may survive its refusal by all peers.
     pub(super) is_exposed: bool,
     /// Whether validators' refusals outweigh any acceptance or report of overload.
@@ -86,8 +82,6 @@ impl Sent {
             statuses: BTreeMap::new(),
             resend_at: now,
             interval: MIN_RESEND_INTERVAL,
-            has_unique_nonce: true,
-            is_presigned: false,
             is_exposed: false,
             is_overruled: false,
             refusal: None,

@@ -20,8 +20,6 @@ impl Outbox {
     pub(crate) fn note_absent(&mut self, id: TransactionId, height: Height) {
         if let Some(sent) = self.sent.get_mut(&id) {
             sent.note_unused(height);
-            // An earlier process may have signed others with its nonce, so only a proof counts.
-            sent.has_unique_nonce = false;
         }
     }
 }

@@ -215,3 +215,24 @@ fn only_the_first_receipt_of_an_awaited_roll_is_reported() {
     assert_eq!(effects.on_receipt(TABLE, round, Some(dice)), Some(settled));
     assert_eq!(effects.on_receipt(TABLE, round, Some(dice)), None);
 }
+
+#[test]
+fn used_nonce_without_a_proof_is_never_reported_as_done() {
+    let mut rig = Rig::new(&[0, 1]);
+    // The second payment is far beyond the nonces that an earlier process may have signed.
+    for (height, used) in [(5, 7), (7, 500)] {
+        let id = sent(&rig.pay(height, used)).unwrap().id();
+        rig.outbox.on_submit_status(link(0), &id, SubmitStatus::Taken);
+        rig.advance(Duration::ZERO);
+        let mut outputs = rig.prove(height + 1, used + 1);
+        for _ in 0..60 {
+            outputs.extend(rig.advance(Duration::from_secs(1)));
+        }
+        let results = outputs.into_iter().filter_map(|output| match output {
+            Output::Notify(notice) => Some(notice),
+            _ => None,
+        });
+        let rejection = Rejection::NonceUsed { next: Nonce(used + 2) };
+        assert_eq!(Vec::from_iter(results), [Notice::Failed { id, rejection }]);
+    }
+}
