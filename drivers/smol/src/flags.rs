@@ -50,12 +50,6 @@ Options:
                          remembered for later starts [default: on]
   --first-rules N|auto   Start a new network with exactly these rules; remembered for later
                          starts [default: auto, the newest that its founders support]
-  --strict-idempotency on|off
-                         Expire an idempotency key only after 24 hours of block time
-                         too [default: off]
-  --withdraw-invalid on|off
-                         Let any own transaction fail once it has been invalid for
-                         5 seconds [default: off]
   --session-timeout TIME Maximum lifetime of inbound connections, such as 12h
   --max-bandwidth-mbps N Total bandwidth limit per direction, in Mbit/s
   --accept-lost-journal  Vote even though this validator's journal was lost. It may then
@@ -126,8 +120,7 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
             "network-key" => read.network_key = Some(value(&mut parser)?.into()),
             "listen" | "peers" | "advertise" | "lan" | "links" | "exchange" | "allow" | "deny"
             | "history" | "log" | "log-format" | "security" | "session-timeout"
-            | "max-bandwidth-mbps" | "remove-dealers" | "first-rules" | "listen-wait"
-            | "strict-idempotency" | "withdraw-invalid" => {
+            | "max-bandwidth-mbps" | "remove-dealers" | "first-rules" | "listen-wait" => {
                 let text = value(&mut parser)?.into_string();
                 let text = text.map_err(|_| Usage(format!("--{name} is not valid UTF-8")))?;
                 read.flags.layer.set(&name.replace('-', "_"), text);

@@ -115,7 +115,6 @@ impl World {
                 node.disable_probation();
             }
             node.set_dealer_removal(!self.run_config.has_script(Script::ManualRemoval));
-            node.set_withdraw_invalid(super::withdrawals::withdraws_all(index));
             if self.run_config.offloading && self.jobs.draw_use() {
                 node.enable_offloading();
             }

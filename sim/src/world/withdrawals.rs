@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::chain::Rejection;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::CommandId;
 
@@ -12,11 +11,6 @@ use crate::checks::{Check, Violation};
 
 /// The time for which a node keeps invalid commands, and a tenth more for a slow clock.
 const WITHDRAWAL_US: u64 = 5_500_000;
-
-/// Whether a node withdraws every invalid command. The others keep the default.
-pub(super) const fn withdraws_all(node: usize) -> bool {
-    node.is_multiple_of(2)
-}
 
 /// Requires that the core's invalid commands are withdrawn in time, and then get a result.
 pub(super) fn require_results(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
@@ -44,13 +38,11 @@ pub(super) fn require_results(world: &mut World, core: &BTreeSet<usize>) -> Resu
     Ok(())
 }
 
-/// Returns a full node's oldest pending command, if the node should withdraw it and can pay for the
+/// Returns a full node's oldest pending command, if it is invalid and the node can pay for the
 /// no-op.
 fn invalid_command(world: &World, index: usize) -> Option<CommandId> {
     let node = world.node(index)?;
-    if node.pending_rejection()? != Rejection::NoSuchProposal && !withdraws_all(index) {
-        return None;
-    }
+    node.pending_rejection()?;
     let account = node.state().account(&world.address(index).peer)?;
     let (id, _) = node.withdrawals().into_iter().next()?;
     let is_open = world.places[index].commands.contains_key(&id);

@@ -17,13 +17,14 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError};
+use bitcraps_protocol::time::Time;
 use futures_channel::oneshot;
 
 use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey, Stored};
 use super::purse::Reserved;
 use super::reads::barrier::{self, pending_roll};
 use super::route::WAIT;
-use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError, inclusion};
+use super::{CauseCode, Code, Effect, Hub, InvitationView, Outcome, RequestError, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -32,8 +33,8 @@ use crate::sys::sync::{Mutex, StdArc, lock};
 const QUEUE: usize = 512;
 /// How often an idle thread stores the outcomes of keyed transactions.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a request with an old key waits for a recent block under `strict_idempotency`. After a
-/// break, an idle network needs about 20 s for one.
+/// How long a request with an old key waits for a recent block. After a break, an idle network
+/// needs about 20 s for one.
 const BLOCK_TIME_WAIT: Duration = Duration::from_secs(30);
 
 /// The submission queue of one node. Dropping it stops its thread.
@@ -95,7 +96,7 @@ impl Submitter {
             keys,
             in_flight: Vec::new(),
             postponed: Vec::new(),
-            block_requested_at: None,
+            barrier: None,
         };
         let stopped = stop.clone();
         let thread = thread::Builder::new().name("bitcraps-submit".into());
@@ -275,8 +276,18 @@ struct Worker {
     in_flight: Vec<oneshot::Receiver<()>>,
     /// At most [`QUEUE`] requests that wait for a recent block, while others go ahead.
     postponed: Vec<Resumption>,
-    /// The height at which they last requested one. In an outage, more requests would pile up.
-    block_requested_at: Option<Height>,
+    /// The last read barrier that they have caused.
+    barrier: Option<Barrier>,
+}
+
+/// A transaction that shows, once it is final, that the node's block time is the network's.
+struct Barrier {
+    /// The node's height at the signing.
+    height: Height,
+    signed_at: Time,
+    reply: oneshot::Receiver<Result<Accepted, RequestError>>,
+    /// Known once the node has accepted it.
+    id: Option<TransactionId>,
 }
 
 impl Worker {
@@ -298,6 +309,7 @@ impl Worker {
                 }
             }
             self.keys.store_outcomes();
+            self.check_barrier();
             self.keys.watch_clock();
             self.keys.compact_if_due();
         }
@@ -315,7 +327,9 @@ impl Worker {
             Job::Barrier(prepared, reply) => self.forward_barrier(prepared, reply).await,
             Job::Resume(job) if job.reply.is_canceled() => {}
             Job::Resume(job) if self.postponed.len() < QUEUE && job.must_wait(&mut self.keys) => {
-                self.postpone(job).await;
+                tracing::info!("a request with an old idempotency key waits for a recent block");
+                self.postponed.push(job);
+                self.send_barrier().await;
             }
             Job::Resume(job) => drop(job.reply.send(self.keys.resume(&job.request).await)),
             Job::Remember(id, reply) => drop(reply.send(self.keys.remember(id).await)),
@@ -343,18 +357,32 @@ impl Worker {
         }
     }
 
-    /// Keeps `job` until there is a recent block. For the node's owner, a read barrier causes one.
-    async fn postpone(&mut self, job: Resumption) {
-        tracing::info!("a request with an old idempotency key waits for a recent block");
+    /// Causes a block, but only once per height: in an outage, more barriers would pile up.
+    async fn send_barrier(&mut self) {
         let status = self.handle.status();
-        if job.request.key.plugin.is_none()
-            && self.block_requested_at.replace(status.height) != Some(status.height)
-            && let Ok(operation) = barrier::operation(status.peer)
-        {
-            let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
-            self.forward_barrier(prepared, oneshot::channel().0).await;
+        if self.barrier.as_ref().is_some_and(|barrier| barrier.height == status.height) {
+            return;
         }
-        self.postponed.push(job);
+        let Ok(operation) = barrier::operation(status.peer) else { return };
+        let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
+        let ((sender, reply), signed_at) = (oneshot::channel(), self.keys.monotonic());
+        self.barrier = Some(Barrier { height: status.height, signed_at, reply, id: None });
+        self.forward_barrier(prepared, sender).await;
+    }
+
+    /// Lets postponed requests trust block time once their barrier is final.
+    fn check_barrier(&mut self) {
+        let Some(barrier) = &mut self.barrier else { return };
+        if let Ok(Some(Ok(Accepted { id, .. }))) = barrier.reply.try_recv() {
+            // A roll that stands in for the barrier is older than the request.
+            barrier.id = self.hub.roll(id).is_none().then_some(id);
+        }
+        if let Some(Outcome::Final { height, .. }) = barrier.id.map(|id| self.hub.outcome(id))
+            && self.handle.status().height >= height
+        {
+            self.keys.confirm_block_time(barrier.signed_at);
+            self.barrier = None;
+        }
     }
 
     async fn forward_barrier(&mut self, prepared: Box<Prepared>, reply: Reply<Accepted>) {

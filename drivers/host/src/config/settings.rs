@@ -372,22 +372,6 @@ settings! {
          auto, the newest that the founders support]"
     );
 
-    /// Whether an idempotency key expires only once block time agrees with the clock.
-    strict_idempotency: bool = text(OFF, parse::switch),
-    Flag::new("on|off").help(
-        "Expire an idempotency key only after 24 hours of block time too, and never because the \
-         clock jumps while the node runs. For programs that never reuse a key [env: \
-         BITCRAPS_STRICT_IDEMPOTENCY=] [default: off]"
-    );
-
-    /// Whether a full node withdraws every own transaction that has become invalid.
-    withdraw_invalid: bool = text(OFF, parse::switch),
-    Flag::new("on|off").help(
-        "As a full node, let any own transaction fail once it has been invalid for 5 seconds, such \
-         as a bet at a paused table, instead of waiting until it is valid again [env: \
-         BITCRAPS_WITHDRAW_INVALID=] [default: off]"
-    );
-
     /// The maximum number of open tables that this node's player may own; `None` for the chain's
     /// limit.
     max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX)),

@@ -87,7 +87,6 @@ impl Launched {
         if config.isolated.value {
             host.handle().isolate();
         }
-        host.handle().set_strict_idempotency(config.strict_idempotency.value);
         log_notices(&host.handle(), address);
         let (auditor, waiting) = Auditor::new();
         Ok(Self {

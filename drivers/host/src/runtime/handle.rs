@@ -229,15 +229,6 @@ impl Handle {
         tracing::warn!("this node is isolated; to connect it, restart it without --isolated");
     }
 
-    /// Applies the setting `strict_idempotency` to any API that starts later.
-    pub(crate) fn set_strict_idempotency(&self, is_strict: bool) {
-        *lock(&self.inbox.has_strict_idempotency) = is_strict;
-    }
-
-    pub(crate) fn has_strict_idempotency(&self) -> bool {
-        *lock(&self.inbox.has_strict_idempotency)
-    }
-
     pub(crate) fn is_isolated(&self) -> bool {
         *lock(&self.inbox.is_isolated)
     }

@@ -110,9 +110,6 @@ impl Host {
         let (genesis, clock) = (options.genesis.clone(), Clock::start());
         let card = ValidatorCard::new(&options.keypair, options.proof);
         let (mut machine, recovery) = load(options, &clock)?;
-        if let Machine::Full(node) = &mut machine {
-            node.set_withdraw_invalid(settings.withdraw_invalid.value);
-        }
         if let Machine::Full(node) = &mut machine
             && !settings.removes_dealers()?
         {

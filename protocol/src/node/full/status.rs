@@ -130,7 +130,10 @@ impl Node {
                 return wait.to_string();
             }
             return match self.pending_rejection() {
-                Some(why) => format!("a pending transaction has become invalid ({why}): cancel it"),
+                Some(why) => format!(
+                    "a pending transaction has become invalid ({why}): it fails within seconds if \
+                     your account has a chip"
+                ),
                 None => String::new(),
             };
         }

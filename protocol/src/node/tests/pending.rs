@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::block::ValidatorIndex;
-use crate::chain::{Nonce, Transaction};
+use crate::chain::{Nonce, SignedTransaction, Transaction};
+use crate::event::{CommandError, CommandId};
 
 const PAID: Chips = Chips(100);
 
@@ -137,10 +138,9 @@ fn overdraw(net: &mut Network, player: usize, count: u64) -> Vec<Notice> {
 }
 
 #[test]
-fn invalid_transactions_fail_with_their_reason_within_six_seconds_on_request() {
+fn invalid_transactions_fail_with_their_reason_within_six_seconds() {
     for (validators, count) in [(1, 1), (2, 1), (1, 40)] {
         let mut net = Network::validators(validators).players(1).start();
-        net.node_mut(0).set_withdraw_invalid(true);
         let failures = overdraw(&mut net, validators, count);
         let failed = |net: &Network| {
             failures.iter().filter(|failure| net.hosts[0].notices.contains(failure)).count() as u64
@@ -151,16 +151,58 @@ fn invalid_transactions_fail_with_their_reason_within_six_seconds_on_request() {
     }
 }
 
+/// Has node 0 sign a transfer of all its chips to node 1, and makes that invalid. Returns a copy,
+/// such as any peer may keep.
+fn invalid_transfer(net: &mut Network) -> SignedTransaction {
+    let operation =
+        Operation::Transfer { to: net.address(1), amount: Chips(crate::testing::CHIPS) };
+    let (sender, nonce, expires) = (net.address(0), Nonce(3), Height(1_000));
+    let copy = Transaction { sender, nonce, expires, operation };
+    let copy = copy.sign(&net.hosts[0].keypair, net.genesis.network()).signed().clone();
+    let [Notice::Failed { id, .. }] = overdraw(net, 1, 1)[..] else { panic!("one failure") };
+    assert_eq!(id, copy.id());
+    net.run_for(SECOND);
+    copy
+}
+
+/// Has node 1 return the chips that make that transfer valid again.
+fn refund(net: &mut Network) {
+    let amount = Chips(crate::testing::CHIPS - 1);
+    let id = net.submit(1, Operation::Transfer { to: net.address(0), amount }).unwrap();
+    net.wait_until(MINUTE, |net| net.done(1, id).is_some());
+}
+
+/// Returns whether each result that node 0 has reported for `id` is a success.
+fn results(net: &Network, id: CommandId) -> Vec<bool> {
+    let results = net.hosts[0].notices.iter().filter_map(|notice| match notice {
+        Notice::Done { id: of, .. } if *of == id => Some(true),
+        Notice::Failed { id: of, .. } if *of == id => Some(false),
+        _ => None,
+    });
+    results.collect()
+}
+
 #[test]
-fn invalid_transfer_waits_for_chips_by_default() {
+fn copy_of_an_invalid_transaction_is_useless_once_that_has_failed() {
     let mut net = Network::validators(1).players(1).start();
-    let [Notice::Failed { id, .. }] = overdraw(&mut net, 1, 1)[..] else { panic!("one failure") };
-    net.run_for(MINUTE);
-    assert!(net.node(0).waiting_for().ends_with("cancel it"), "{}", net.node(0).waiting_for());
-    let refund =
-        Operation::Transfer { to: net.address(0), amount: Chips(crate::testing::CHIPS - 1) };
-    net.execute(1, refund);
-    net.execute(1, Operation::Transfer { to: net.address(0), amount: Chips(1) });
-    let is_done = |notice: &Notice| matches!(notice, Notice::Done { id: done, .. } if *done == id);
-    net.wait_until(SECOND, |net| net.hosts[0].notices.iter().any(is_done));
+    let copy = invalid_transfer(&mut net);
+    net.wait_until(MINUTE, |net| results(net, copy.id()) == [false]);
+    refund(&mut net);
+    let refusal = net.command(1, Command::Submit(copy));
+    assert!(matches!(refusal, Err(CommandError::Rejected(Rejection::NonceUsed { .. }))));
+}
+
+#[test]
+fn invalid_transaction_is_done_if_a_leader_includes_it_before_its_withdrawal() {
+    let mut net = Network::validators(4).start();
+    let copy = invalid_transfer(&mut net);
+    net.disconnect(0);
+    net.run_for(10 * SECOND);
+    assert!(!net.node(0).is_waiting(&copy.id()), "the no-op has not replaced it");
+    assert_eq!(results(&net, copy.id()), [false; 0]);
+    refund(&mut net);
+    net.wait_until(MINUTE, |net| balance(net, 0) == Chips::ZERO);
+    net.link_up(0);
+    net.wait_until(MINUTE, |net| !results(net, copy.id()).is_empty());
+    assert_eq!(results(&net, copy.id()), [true]);
 }

@@ -47,10 +47,6 @@ impl ScopedKey {
     pub(super) const fn keyless(id: Hash) -> Self {
         Self { plugin: Some(String::new()), hash: id }
     }
-
-    pub(super) fn is_keyless_scope(plugin: Option<&str>) -> bool {
-        plugin.is_some_and(str::is_empty)
-    }
 }
 
 impl IdempotencyKey {

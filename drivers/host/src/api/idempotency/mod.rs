@@ -24,7 +24,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_store::idempotency_log::FILE;
 
 use self::chain::{Fate, absent_until, proves_absence};
-use self::expiry::{Expiry, Mode, Now, Verdict};
+use self::expiry::{Expiry, Now};
 pub use self::key::IdempotencyKey;
 pub(super) use self::key::{KeyedRequest, ScopedKey};
 pub(super) use self::recall::Stored;
@@ -88,7 +88,6 @@ struct Attempt {
 impl Deduplicator {
     pub(super) fn new(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
         let (is_light, path) = (handle.status().light, data_dir.join(FILE));
-        let mode = if handle.has_strict_idempotency() { Mode::Strict } else { Mode::Lenient };
         let continued = if was_reset(data_dir) { Height(0) } else { handle.status().height };
         Self {
             handle,
@@ -98,7 +97,7 @@ impl Deduplicator {
             store: None,
             watched: BTreeMap::new(),
             monotonic: Clock::start(),
-            expiry: Expiry::new(mode, unix_ms()),
+            expiry: Expiry::new(unix_ms()),
             continued,
             compact_at: Time::ZERO,
         }
@@ -159,6 +158,8 @@ impl Deduplicator {
                     let roll =
                         self.hub.roll(*id).zip(dice).map(|((at, round), dice)| (at, round, dice));
                     Record {
+                        // It may have been signed long ago, or while both clocks were behind.
+                        created_ms: record.created_ms.max(self.handle.status().time.as_millis()),
                         state: State::Final { height, table, roll },
                         evidence: Evidence::Included,
                         ..record.clone()
@@ -183,7 +184,7 @@ impl Deduplicator {
     pub(super) fn watch_clock(&mut self) {
         if let Some(jump) = self.expiry.advance(self.monotonic.now(), unix_ms())
             && let Ok(store) = open(&mut self.store, &self.path)
-            && let Err(error) = store.discount(&self.expiry, jump)
+            && let Err(error) = store.discount(jump)
         {
             tracing::warn!(%error, "cannot store the ages of idempotency keys; check the disk");
         }
@@ -200,7 +201,7 @@ impl Deduplicator {
         let now = Now { block_ms: self.handle.status().time.as_millis(), ..self.now() };
         if self.path.exists()
             && let Ok(store) = open(&mut self.store, &self.path)
-            && let Err(error) = store.compact(&self.expiry, now)
+            && let Err(error) = store.compact(now, |key| self.watched.contains_key(key))
         {
             tracing::warn!(%error, "cannot remove expired idempotency keys; check the disk");
         }
@@ -213,14 +214,20 @@ impl Deduplicator {
         let now = self.now();
         let Ok(store) = open(&mut self.store, &self.path) else { return false };
         if self.expiry.begin_sweep(now) {
-            store.sweep(&self.expiry, now);
+            store.sweep(now, |key| self.watched.contains_key(key));
         }
-        self.verdict(key, now) == Some(Verdict::AwaitsBlock) && !self.watched.contains_key(key)
+        store.get(key).is_some_and(|record| self.expiry.awaits_block(record.created_ms, now))
+            && !self.watched.contains_key(key)
     }
 
-    /// Judges the age of `key`, if the open store has it.
-    fn verdict(&self, key: &ScopedKey, now: Now) -> Option<Verdict> {
-        Some(self.expiry.verdict(self.store.as_ref()?.get(key)?.stamp(), now))
+    /// Notes that the node has a block that was made after the [monotonic](Self::monotonic) time `since`.
+    pub(super) fn confirm_block_time(&mut self, since: Time) {
+        self.expiry.confirm_block_time(since);
+    }
+
+    /// Returns the monotonic time.
+    pub(super) fn monotonic(&self) -> Time {
+        self.monotonic.now()
     }
 
     /// Returns the last reading of the clock, and block time. That of a sole validator follows its
@@ -234,20 +241,15 @@ impl Deduplicator {
     async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
         self.store_outcomes();
         if self.awaits_block_time(&request.key) {
-            let message = "cannot tell whether this idempotency key has expired, because the latest \
-                           block is old by this computer's clock: check that clock and \
-                           `bitcraps status`, then retry";
+            let message = "cannot tell whether this idempotency key has expired, because the network \
+                           has confirmed no recent block: check `bitcraps status` and this \
+                           computer's clock, then retry";
             let error = RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message);
             // Without the id, whose outcome a client would take for that of this request.
             return Err(error.with_effect(Effect::Unknown, None));
         }
         let store = self.store().map_err(|error| error.uncertain(None))?;
         let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
-        match self.expiry.verdict(record.stamp(), self.now()) {
-            Verdict::Expired | Verdict::ExpiredByClockAlone => return Ok(Lookup::Free),
-            // Its transaction is pending, or the request would have failed above.
-            Verdict::Live | Verdict::AwaitsBlock => {}
-        }
         let id = record.id;
         if record.fingerprint != request.fingerprint {
             // A full node keeps no key of a refused request.
@@ -382,17 +384,9 @@ impl Deduplicator {
                 break (signed, after);
             }
         };
-        let now = Now { clock_ms: unix_ms(), ..self.now() };
-        if self.verdict(&request.key, now) == Some(Verdict::ExpiredByClockAlone) {
-            tracing::warn!(
-                "an idempotency key has expired by this computer's clock alone. If that clock is \
-                 wrong, a retry pays twice. If your programs never reuse a key, set \
-                 strict_idempotency = \"on\""
-            );
-        }
         let record = Record {
             fingerprint: request.fingerprint,
-            created_ms: self.expiry.sign(signed.id(), self.monotonic.now(), now),
+            created_ms: Now { clock_ms: unix_ms(), ..self.now() }.date(),
             id: signed.id(),
             invitation: prepared.invitation.clone().map(Box::new),
             state: State::Signed { transaction: Box::new(signed.clone()), after, doubt: None },

@@ -15,7 +15,7 @@ use bitcraps_store::idempotency_log::HEADER;
 use serde::{Deserialize, Serialize};
 
 use super::ScopedKey;
-use super::expiry::{Expiry, Jump, Now, Stamp};
+use super::expiry::{Jump, Now};
 use crate::api::{InvitationView, hex, unhex};
 
 /// The most keys of the owner, and of each plugin. None is evicted early: new ones are refused.
@@ -41,7 +41,7 @@ pub(super) struct Store {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) fingerprint: Hash,
-    /// The date from [`Expiry::sign`], as corrected by [`Expiry::date_after`].
+    /// The date from [`Now::date`], as corrected by [`Jump::date_after`] and by the final block.
     pub(super) created_ms: u64,
     pub(super) id: TransactionId,
     pub(super) invitation: Option<Box<InvitationView>>,
@@ -94,10 +94,6 @@ pub(super) enum Doubt {
 pub(super) type Change = (ScopedKey, Option<Record>);
 
 impl Record {
-    pub(super) const fn stamp(&self) -> Stamp {
-        Stamp { id: self.id, created_ms: self.created_ms }
-    }
-
     /// Returns the transaction, and a block that was final before it was sent.
     pub(super) fn transaction(&self) -> Option<(SignedTransaction, Height)> {
         match &self.state {
@@ -230,15 +226,25 @@ impl Store {
         self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
     }
 
-    /// Removes the expired keys from memory.
-    pub(super) fn sweep(&mut self, expiry: &Expiry, now: Now) {
-        self.sweep_scopes(expiry, now, |_| true);
+    /// Removes the expired keys from memory, except those whose transaction `is_pending`.
+    pub(super) fn sweep(&mut self, now: Now, is_pending: impl Fn(&ScopedKey) -> bool) {
+        for (plugin, records) in &mut self.scopes {
+            let before = records.len();
+            records.retain(|hash, record| {
+                !now.has_expired(record.created_ms)
+                    || is_pending(&ScopedKey { plugin: plugin.clone(), hash: *hash })
+            });
+            self.has_excess |= records.len() < before;
+        }
     }
 
-    /// Removes what may expire between requests, and rewrites the log if that makes it shorter.
-    pub(super) fn compact(&mut self, expiry: &Expiry, now: Now) -> io::Result<()> {
-        let has_keys = expiry.sweeps_while_idle();
-        self.sweep_scopes(expiry, now, |scope| has_keys || ScopedKey::is_keyless_scope(scope));
+    /// Sweeps, and rewrites the log if that makes it shorter.
+    pub(super) fn compact(
+        &mut self,
+        now: Now,
+        is_pending: impl Fn(&ScopedKey) -> bool,
+    ) -> io::Result<()> {
+        self.sweep(now, is_pending);
         if self.has_excess {
             self.log = None;
             self.log = Some(self.rewrite()?);
@@ -246,21 +252,13 @@ impl Store {
         Ok(())
     }
 
-    fn sweep_scopes(&mut self, expiry: &Expiry, now: Now, includes: impl Fn(Option<&str>) -> bool) {
-        for (_, records) in self.scopes.iter_mut().filter(|(scope, _)| includes(scope.as_deref())) {
-            let before = records.len();
-            records.retain(|_, record| !expiry.is_removable(record.stamp(), now));
-            self.has_excess |= records.len() < before;
-        }
-    }
-
     /// Stores the dates that the keys have after a jump of the clock.
-    pub(super) fn discount(&mut self, expiry: &Expiry, jump: Jump) -> io::Result<()> {
+    pub(super) fn discount(&mut self, jump: Jump) -> io::Result<()> {
         if self.scopes.is_empty() {
             return Ok(());
         }
         for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
-            record.created_ms = expiry.date_after(record.stamp(), jump);
+            record.created_ms = jump.date_after(record.created_ms);
         }
         self.log = None;
         self.log = Some(self.rewrite()?);
@@ -353,7 +351,7 @@ mod tests {
     use bitcraps_protocol::chain::{Nonce, Operation, Transaction};
     use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 
-    use super::super::expiry::{Mode, RETENTION_MS};
+    use super::super::expiry::RETENTION_MS;
     use super::*;
     use crate::api::vectors::vector;
     use crate::api::{IdempotencyKey, OperationRequest};
@@ -432,11 +430,10 @@ mod tests {
         let of_plugin = |number| change(Some("molly"), number, State::Cancelled);
         store.commit((0..PLUGIN_KEYS).map(of_plugin).collect()).unwrap();
         let extra = of_plugin(PLUGIN_KEYS);
-        let expiry = Expiry::new(Mode::Lenient, 0);
-        store.sweep(&expiry, Now { clock_ms: RETENTION_MS, block_ms: RETENTION_MS });
+        store.sweep(Now { clock_ms: RETENTION_MS, block_ms: RETENTION_MS }, |_| false);
         assert!(!store.has_room_for(&extra.0));
         assert!(store.has_room_for(&change(None, 0, State::Cancelled).0));
-        store.sweep(&expiry, LATE);
+        store.sweep(LATE, |_| false);
         assert!(store.has_room_for(&extra.0));
         store.commit(vec![extra]).unwrap();
         assert_eq!(Store::open(&path).unwrap().iter().count(), 1);
@@ -449,24 +446,22 @@ mod tests {
             (directory.path().join("keys"), change(None, 0, State::Cancelled));
         let mut store = Store::open(&path).unwrap();
         store.commit(vec![(key.clone(), record)]).unwrap();
-        store
-            .discount(&Expiry::new(Mode::Strict, 0), Jump { step_ms: 100, clock_ms: 200 })
-            .unwrap();
+        store.discount(Jump { step_ms: 100, clock_ms: 200 }).unwrap();
         assert_eq!(Store::open(&path).unwrap().get(&key).unwrap().created_ms, 107);
     }
 
     #[test]
-    fn compaction_with_a_fast_clock_drops_only_transactions_without_a_key_unless_strict() {
+    fn compaction_drops_expired_records_unless_they_are_pending() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("keys");
         let (key, record) = change(None, 0, State::Cancelled);
         let mut store = Store::open(&path).unwrap();
         store.commit(vec![(key.clone(), record.clone())]).unwrap();
         store.add_keyless(record.unwrap()).unwrap();
-        store.compact(&Expiry::new(Mode::Lenient, 0), LATE).unwrap();
+        store.compact(LATE, |pending| *pending == key).unwrap();
         let restarted = Store::open(&path).unwrap();
         assert!(restarted.get(&key).is_some() && restarted.iter().count() == 1);
-        store.compact(&Expiry::new(Mode::Strict, 0), LATE).unwrap();
+        store.compact(LATE, |_| false).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
     }
 

@@ -158,8 +158,6 @@ pub(crate) struct Shared {
     pub(crate) phase: Phase,
     /// Whether the node refuses every link.
     pub(crate) is_isolated: Mutex<bool>,
-    /// Whether the API's idempotency keys expire only once block time agrees with the clock.
-    pub(crate) has_strict_idempotency: Mutex<bool>,
     /// The refused transaction while its [`LightReply`] runs, whose released type has no room for it.
     pub(crate) refused: Mutex<Option<(CommandId, bitcraps_api::Effect)>>,
     /// The arguments of [`LightNode::note_absent`] for queued submissions, for the same reason.

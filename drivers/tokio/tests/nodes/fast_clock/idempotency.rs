@@ -9,9 +9,6 @@ use tokio::time::{sleep, timeout};
 use super::{Laptop, MONTH, WEEK, stop, ticket};
 use crate::cluster::until;
 use crate::night::Terminal;
-use crate::process::send_sigterm;
-
-const WARNING: &str = "expired by this computer's clock alone";
 
 /// A host, a full guest and a light guest, each of which has paid 5 chips with the same key.
 struct Payers {
@@ -40,16 +37,16 @@ impl Payers {
         Some((payers, node))
     }
 
-    fn start(&self, guest: &Laptop, hours: u64, strict: &str) -> Terminal {
-        guest.start(hours, &["node", "--peers", &self.host.listen, "--strict-idempotency", strict])
+    fn start(&self, guest: &Laptop, hours: u64) -> Terminal {
+        guest.start(hours, &["node", "--peers", &self.host.listen])
     }
 
-    fn start_host(&self, hours: u64, strict: &str) -> Terminal {
-        self.host.start(hours, &["node", "--strict-idempotency", strict])
+    fn start_host(&self, hours: u64) -> Terminal {
+        self.host.start(hours, &["node"])
     }
 
-    async fn connected_guests(&self, hours: u64, strict: &str) -> [Terminal; 2] {
-        let guests = self.guests.each_ref().map(|laptop| self.start(laptop, hours, strict));
+    async fn connected_guests(&self, hours: u64) -> [Terminal; 2] {
+        let guests = self.guests.each_ref().map(|laptop| self.start(laptop, hours));
         for guest in &guests {
             until("a peer", async || guest.client.status().await.ok()?.peers.pop()).await;
         }
@@ -88,28 +85,18 @@ impl Payers {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn a_weekly_script_can_reuse_its_key_with_or_without_the_host() {
+async fn a_weekly_script_can_reuse_its_key() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
 
-    for (hours, amount, strict) in [(WEEK, 6, "on"), (2 * WEEK, 7, "off")] {
+    for (hours, amount) in [(WEEK, 6), (2 * WEEK, 7)] {
         // Unlike `host`, `node` does not bring block time up to date first.
-        let host = payers.start_host(hours, strict);
-        let [mut anna, ben] = payers.connected_guests(hours, strict).await;
+        let host = payers.start_host(hours);
+        let [anna, ben] = payers.connected_guests(hours).await;
         let pay = |node| payers.pay(node, amount);
         tokio::try_join!(pay(&host), pay(&anna), pay(&ben)).unwrap();
-        // Killed, she might lose her last block, and sign the offline payment with a used nonce.
-        send_sigterm(anna.process.id().unwrap());
-        anna.process.wait().await.unwrap();
-        tokio::join!(stop(host), stop(ben));
+        tokio::join!(stop(host), stop(anna), stop(ben));
     }
-
-    let anna = payers.guests[0].start(3 * WEEK, &["node", "--peers", &payers.host.listen]);
-    let queued = payers.submit(&anna, 7).await.unwrap();
-    assert!(matches!(queued.state, TransactionState::Waiting { .. }), "{queued:?}");
-    anna.prints(WARNING).await;
-    let _host = payers.start_host(3 * WEEK, "off");
-    assert_eq!(payers.pay(&anna, 7).await.unwrap(), queued.id);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -123,34 +110,27 @@ async fn a_jump_of_the_clock_neither_repeats_a_payment_nor_skips_the_next() {
     assert_eq!(payers.pay(&host, 5).await.unwrap(), paid);
     stop(host).await;
 
-    let host = payers.start_host(WEEK, "off");
+    let host = payers.start_host(MONTH + WEEK);
     assert_ne!(payers.pay(&host, 5).await.unwrap(), paid);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn a_key_expires_while_block_time_is_ahead() {
+async fn a_key_from_a_slow_clock_survives_its_correction() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
     stop(payers.host.host(MONTH, "night 2 begins").await).await;
-    for (hours, amount) in [(WEEK, 6), (2 * WEEK, 7)] {
-        let host = payers.start_host(hours, "off");
-        let paid = payers.pay(&host, amount).await.unwrap();
-        assert_eq!(payers.pay(&host, amount).await.unwrap(), paid);
-        stop(host).await;
-    }
+    let host = payers.start_host(WEEK);
+    let paid = payers.pay(&host, 6).await.unwrap();
+    stop(host).await;
+    assert_eq!(payers.pay(&payers.start_host(MONTH), 6).await.unwrap(), paid);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn a_strict_guest_with_a_fast_clock_keeps_its_key() {
+async fn a_guest_with_a_fast_clock_gets_its_replay() {
     let Some((payers, _host)) = Payers::new().await else { return };
-    let guests = payers.connected_guests(WEEK, "on").await;
-    payers.assert_undecided(guests.each_ref()).await;
-    for guest in guests {
-        stop(guest).await;
-    }
-    for (guest, paid) in payers.connected_guests(0, "on").await.iter().zip(&payers.paid) {
+    for (guest, paid) in payers.connected_guests(WEEK).await.iter().zip(&payers.paid) {
         let id = until("the retry is decided", async || payers.pay(guest, 5).await.ok()).await;
         assert_eq!(&id, paid);
     }
@@ -158,10 +138,10 @@ async fn a_strict_guest_with_a_fast_clock_keeps_its_key() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn a_strict_guest_keeps_its_key_during_an_outage() {
+async fn a_guest_keeps_its_key_during_an_outage() {
     let Some((payers, host)) = Payers::new().await else { return };
     stop(host).await;
-    let anna = payers.start(&payers.guests[0], WEEK, "on");
+    let anna = payers.start(&payers.guests[0], WEEK);
     payers.assert_undecided([&anna; 2]).await;
 
     let keep_cancelling = async {

@@ -35,9 +35,8 @@ impl Node {
         self.chain.waiting_of(&own).filter_map(|pending| self.signer.withdrawal(pending)).collect()
     }
 
-    /// Returns why this node's oldest pending transaction has become invalid, if it has. It may
-    /// become valid again, so it stays pending until it expires, is replaced, or is withdrawn: by
-    /// [the caller](Self::withdrawals) or [the node](Self::set_withdraw_invalid).
+    /// Returns why this node's oldest pending transaction has become invalid, if it has. The node
+    /// withdraws it after 5 s, which needs one chip, and it then fails with this reason.
     pub fn pending_rejection(&self) -> Option<Rejection> {
         let own = self.signer.peer();
         let oldest = self.chain.waiting_of(&own).next()?;
@@ -46,13 +45,6 @@ impl Node {
         }
         let result = self.chain.trial(&self.chain.finalized().0, self.wall_clock(), oldest);
         result.err().filter(|rejection| !rejection.is_early())
-    }
-
-    /// Sets whether the node withdraws any own command that has been invalid for 5 s, which needs
-    /// one chip. By default it withdraws only overtaken votes on the validators: a bet at a paused
-    /// table or a transfer that awaits a payout may still succeed.
-    pub const fn set_withdraw_invalid(&mut self, withdraws_all: bool) {
-        self.pending.set_withdraws_all(withdraws_all);
     }
 
     /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
@@ -102,7 +94,7 @@ impl Node {
         for command in self.chain.waiting_of(&own) {
             if self.pending.has_command(&command.id())
                 && let Err(rejection) = self.chain.trial(&finalized, time, command)
-                && self.pending.withdraws(&rejection)
+                && !rejection.is_early()
                 && let Some(no_op) = self.signer.no_op_for(command)
             {
                 invalid.push((command.clone(), no_op, rejection));

@@ -51,8 +51,6 @@ pub(crate) struct Pending {
     offer_interval: Duration,
     /// When to withdraw the own commands, while none of them is valid.
     withdraw_at: Option<Time>,
-    /// Whether commands that may become valid again are withdrawn too.
-    withdraws_all: bool,
 }
 
 impl Pending {
@@ -68,7 +66,6 @@ impl Pending {
             offer_at: now,
             offer_interval: OFFER_INTERVAL,
             withdraw_at: None,
-            withdraws_all: false,
         }
     }
 
@@ -115,23 +112,6 @@ impl Pending {
     #[cfg(feature = "simulation")]
     pub(super) fn displaced(&self, id: &CommandId) -> Option<&VerifiedTransaction> {
         self.displaced.get(id).map(|(transaction, _)| transaction)
-    }
-
-    pub(super) const fn set_withdraws_all(&mut self, withdraws_all: bool) {
-        self.withdraws_all = withdraws_all;
-    }
-
-    /// Whether a command that stays invalid for this reason is withdrawn.
-    pub(super) const fn withdraws(&self, rejection: &Rejection) -> bool {
-        let is_overtaken_vote = matches!(
-            rejection,
-            Rejection::NoSuchProposal
-                | Rejection::NotAValidator
-                | Rejection::BadChange(_)
-                | Rejection::AlreadyPreparing
-                | Rejection::NotApproved
-        );
-        is_overtaken_vote || self.withdraws_all && !rejection.is_early()
     }
 
     pub(crate) const fn withdraw_at(&self) -> Option<Time> {
