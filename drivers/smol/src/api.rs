@@ -10,8 +10,7 @@ use std::time::Duration;
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE};
 use bitcraps_host::api::{
-    ActiveRequest, Answer, ApiRequest, Body, Call, Caller, Connection, Connections, SOCKET_NAME,
-    Service,
+    ActiveRequest, Answer, Body, Call, Caller, Connection, Connections, Head, SOCKET_NAME, Service,
 };
 use bitcraps_host::audit::Auditor;
 use smol::Async;
@@ -120,12 +119,10 @@ async fn serve_connection(
     };
     let listener = stream.clone();
     let answer = match route_request(&mut request, &mut stream, slot).await {
-        Ok((route, body, active)) => {
+        Ok((Head { request: route, key, .. }, body, active)) => {
             let answering = async {
-                let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
-                let names: Vec<_> = request.header_names.iter().map(String::as_str).collect();
-                let call = Call::new(Caller::Owner, &body).key(key).head(&request.target, &names);
-                let response = service.serve(route, call, wait).await;
+                let call = Call::new(Caller::Owner, &body).key(key.as_ref());
+                let response = service.serve(route, call, sleep(active.wait_limit())).await;
                 let _streaming = matches!(response.answer.body, Body::Lines(_)).then_some(active);
                 service.note(&request.method, &request.target, &response.answer);
                 request.answer(&mut stream, response).await
@@ -142,15 +139,12 @@ pub(crate) async fn route_request(
     request: &mut Request,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     slot: &Connection,
-) -> Result<(ApiRequest, Vec<u8>, ActiveRequest), Answer> {
-    let route = ApiRequest::parse(&request.method, &request.target)?;
-    let route = route.with_headers(request.accept.as_deref(), request.last_event_id.as_deref())?;
-    let body = match route.takes_body(request.content_type.as_deref())? {
-        true => request.body(stream).await?,
-        false => Vec::new(),
-    };
-    let active = slot.start(&route)?;
-    Ok((route, body, active))
+) -> Result<(Head, Vec<u8>, ActiveRequest), Answer> {
+    let head = request.head()?;
+    let body = request.body(stream).await?;
+    head.check_body(&body)?;
+    let active = slot.start(&head.request)?;
+    Ok((head, body, active))
 }
 
 /// Waits until the client disconnects, discarding its input.

@@ -44,7 +44,7 @@ pub fn http(bytes: &[u8]) {
         Outcome::Disconnected => {}
         Outcome::Refused(response) => check_refusal(&response),
         Outcome::Accepted { method, target, route: _, body } => {
-            check_request(&sent, &method, &target, body.as_deref());
+            check_request(&sent, &method, &target, &body);
         }
     }
 }
@@ -58,8 +58,7 @@ enum Outcome {
         method: String,
         target: String,
         route: ApiRequest,
-        /// `None` if the route takes no body.
-        body: Option<Vec<u8>>,
+        body: Vec<u8>,
     },
 }
 
@@ -73,10 +72,9 @@ async fn serve(sent: &[u8], read_size: usize) -> Outcome {
     let connections = Connections::new(1);
     let (slot, _evicted) = connections.admit(sleep).await;
     match route_request(&mut request, &mut stream, &slot).await {
-        Ok((route, body, _)) => {
-            let takes_body = route.takes_body(request.content_type.as_deref()) == Ok(true);
+        Ok((head, body, _)) => {
             let (method, target) = (request.method, request.target);
-            Outcome::Accepted { method, target, route, body: takes_body.then_some(body) }
+            Outcome::Accepted { method, target, route: head.request, body }
         }
         Err(answer) => refused(answer).await,
     }
@@ -97,7 +95,7 @@ fn check_refusal(response: &str) {
 }
 
 /// Compares an accepted request with a reference parser, which follows RFC 9112.
-fn check_request(sent: &[u8], method: &str, target: &str, body: Option<&[u8]>) {
+fn check_request(sent: &[u8], method: &str, target: &str, body: &[u8]) {
     let is_blank = |line: &[u8]| matches!(line, b"\n" | b"\r\n");
     let mut rest = sent;
     let mut head = Vec::new();
@@ -122,10 +120,8 @@ fn check_request(sent: &[u8], method: &str, target: &str, body: Option<&[u8]>) {
         [digits] if digits.bytes().all(|digit| digit.is_ascii_digit()) => digits,
         _ => panic!("{head:?} has no valid Content-Length"),
     };
-    if let Some(body) = body {
-        assert_eq!(length.parse(), Ok(body.len()));
-        assert!(body.len() <= BODY_BYTES && rest.starts_with(body), "{body:?}");
-    }
+    assert_eq!(length.parse(), Ok(body.len()));
+    assert!(body.len() <= BODY_BYTES && rest.starts_with(body), "{body:?}");
 }
 
 /// A connection whose client has sent everything, and discards what it receives.

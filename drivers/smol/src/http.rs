@@ -8,9 +8,7 @@ use bitcraps_host::api::route::{
     BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body,
     slow_body, truncated_body,
 };
-use bitcraps_host::api::{
-    Answer, ApiResponse, Body, CauseCode, Code, IdempotencyKey, RequestError,
-};
+use bitcraps_host::api::{Answer, ApiResponse, Body, CauseCode, Code, Head, RequestError};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;
@@ -24,11 +22,7 @@ pub(crate) struct Request {
     pub(crate) method: String,
     /// Path and query.
     pub(crate) target: String,
-    pub(crate) content_type: Option<String>,
-    pub(crate) accept: Option<String>,
-    pub(crate) last_event_id: Option<String>,
-    pub(crate) idempotency_key: Option<IdempotencyKey>,
-    pub(crate) header_names: Vec<String>,
+    headers: Vec<(String, Vec<u8>)>,
     /// Whether the response may be chunked, which HTTP/1.0 does not support.
     allows_chunked: bool,
     /// The length of the body.
@@ -77,6 +71,12 @@ impl Request {
                 Err(failure) => return Err(NoRequest::Bad(failure.into())),
             }
         }
+    }
+
+    /// Routes the request.
+    pub(crate) fn head(&self) -> Result<Head, Answer> {
+        let headers = self.headers.iter().map(|(name, value)| (name.as_str(), value.as_slice()));
+        Head::parse(&self.method, &self.target, &Vec::from_iter(headers))
     }
 
     /// Reads the body, with a size limit and a timeout.
@@ -140,11 +140,6 @@ fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
             (Ok(_) | Err(_), _) => Err(bad(format!("the header {name} is invalid"))),
         }
     };
-    // Headers that only state a preference may be repeated.
-    let first = |name: &str| {
-        let header = parsed.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?;
-        std::str::from_utf8(header.value).ok().map(Into::into)
-    };
     if single("transfer-encoding")?.is_some() {
         return Err(bad("Transfer-Encoding is not supported: send Content-Length".into()));
     }
@@ -156,16 +151,13 @@ fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
         }
         Some(_) => return Err(bad("the header content-length is invalid".into())),
     };
-    let keys =
-        parsed.headers.iter().filter(|it| it.name.eq_ignore_ascii_case(IdempotencyKey::HEADER));
+    let headers = parsed.headers.iter();
     Ok(Some(Request {
         method: method.to_owned(),
         target: target.to_owned(),
-        content_type: single("content-type")?.map(Into::into),
-        accept: first("accept"),
-        last_event_id: first("last-event-id"),
-        idempotency_key: IdempotencyKey::parse_headers(keys.map(|it| it.value))?,
-        header_names: parsed.headers.iter().map(|header| header.name.to_owned()).collect(),
+        headers: headers
+            .map(|header| (header.name.into(), header.value.trim_ascii().into()))
+            .collect(),
         allows_chunked: version == 1,
         length,
         expects_continue: single("expect")?
@@ -277,11 +269,13 @@ mod tests {
         let expected = Request {
             method: "POST".into(),
             target: "/v1/transactions?x".into(),
-            content_type: Some("application/json".into()),
-            accept: None,
-            last_event_id: None,
-            idempotency_key: None,
-            header_names: ["Host", "content-TYPE", "Content-Length"].map(String::from).into(),
+            headers: [
+                ("Host", "localhost"),
+                ("content-TYPE", "application/json"),
+                ("Content-Length", "4"),
+            ]
+            .map(|(name, value)| (name.into(), value.into()))
+            .into(),
             allows_chunked: true,
             length: 4,
             expects_continue: false,

@@ -79,7 +79,7 @@ impl Client {
     }
 
     /// Returns a client that sends `key` with its requests, so that a transaction or invitation
-    /// takes effect at most once. Use each key for only one operation.
+    /// takes effect at most once. Use each key for only one operation. Other writes are refused.
     #[must_use]
     pub fn with_idempotency_key(&self, key: Option<IdempotencyKey>) -> Self {
         Self { key, was_replayed: Arc::default(), ..self.clone() }

@@ -36,8 +36,6 @@ pub struct ApiResponse {
     pub answer: Answer,
     /// The block that a read shows.
     pub block: Option<BlockStamp>,
-    /// What the node has ignored in the request, or may have misread.
-    pub warnings: Vec<String>,
     /// Whether it is about the transaction of an earlier request with the same idempotency key.
     pub is_replay: bool,
 }
@@ -72,23 +70,19 @@ impl From<RequestError> for ErrorBody {
 
 impl From<Answer> for ApiResponse {
     fn from(answer: Answer) -> Self {
-        Self { answer, block: None, warnings: Vec::new(), is_replay: false }
+        Self { answer, block: None, is_replay: false }
     }
 }
 
 impl ApiResponse {
-    /// The name of the header that holds one warning.
-    pub const WARNING: &str = "bitcraps-warning";
     /// The name of the header that marks a replay, with the value `true`.
     pub const REPLAYED: &str = "idempotent-replayed";
 
-    /// Returns the headers for a driver to send. Names are lowercase and can repeat, and values are
-    /// printable ASCII.
+    /// Returns the headers for a driver to send. Names are lowercase, and values printable ASCII.
     pub fn headers(&self) -> Vec<(&'static str, String)> {
         let block = self.block.into_iter().flat_map(BlockStamp::headers);
         let replay = self.is_replay.then(|| (Self::REPLAYED, "true".into()));
-        let warnings = self.warnings.iter().map(|text| (Self::WARNING, printable(text)));
-        block.chain(replay).chain(warnings).collect()
+        block.chain(replay).collect()
     }
 }
 
@@ -168,19 +162,6 @@ impl From<RequestError> for Answer {
         };
         Self::json(status, json(&ErrorBody { error }))
     }
-}
-
-/// Escapes all characters but those of printable ASCII.
-fn printable(text: &str) -> String {
-    let mut escaped = String::new();
-    for symbol in text.chars() {
-        if matches!(symbol, ' '..='~') {
-            escaped.push(symbol);
-        } else {
-            escaped.extend(symbol.escape_default());
-        }
-    }
-    escaped
 }
 
 /// Serializes `value` as one line of NDJSON.

@@ -72,7 +72,20 @@ pub(super) struct Renewals {
 /// The permission to renew, released on drop.
 pub(super) struct RenewalGuard<'a>(&'a AtomicBool);
 
+/// Whether a lifetime is a multiple of five minutes in milliseconds. In seconds, such a number is a
+/// whole number of days only every 125 days.
+pub(super) const fn looks_like_ms(seconds: u64) -> bool {
+    seconds > 0 && seconds.is_multiple_of(300_000)
+}
+
 impl GroupRenewal {
+    /// Sets a lifetime that is known to be in seconds. One that the API would refuse, because it
+    /// looks like milliseconds, is shortened by a second.
+    pub fn set_lifetime(&mut self, seconds: Option<u64>) {
+        self.expires_in_seconds =
+            seconds.map(|seconds| seconds - u64::from(looks_like_ms(seconds)));
+    }
+
     /// Parses the body of a request.
     pub(super) fn parse(body: &[u8]) -> Result<Self, RequestError> {
         let bad = |cause: String| RequestError::invalid(cause);

@@ -6,7 +6,7 @@ use bitcraps_store::history::{self, EntryKind, Owner, Page, Scope};
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
-use super::query_string::{Parameter, numeric, parameters};
+use super::query_string::Query;
 use super::reads::reader::Reader;
 use super::{CauseCode, Code, RequestError, ask};
 use crate::runtime::Handle;
@@ -16,6 +16,9 @@ pub const HISTORY_ENTRIES: usize = 10_000;
 
 /// The default number of entries in a response.
 pub const HISTORY_LAST: usize = 50;
+/// The values of `since` besides 0: the Unix milliseconds from 1973 to the year 5138. No recent time
+/// in another unit is among them.
+pub const HISTORY_SINCE: std::ops::RangeInclusive<u64> = 100_000_000_000..=99_999_999_999_999;
 
 /// The parameters of `GET /v1/history`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -182,55 +185,29 @@ pub struct SessionView {
     pub complete: bool,
 }
 
-/// Parses the parameters of `GET /v1/history` other than `player`, which may be a label.
-pub(super) fn query(parameters: &[Parameter<'_>]) -> Result<HistoryQuery, RequestError> {
-    let bad = |message: String| RequestError::invalid(message);
-    let number = |name: &str, value: &str| {
-        numeric::<u64>(value).map_err(|_| bad(format!("{name} must be a number, not {value:?}")))
-    };
-    let mut query = HistoryQuery::default();
-    for (name, value) in parameters {
-        let is_first = match name.as_ref() {
-            "table" => {
-                let table = u32::try_from(number(name, value)?);
-                let table = table.map_err(|_| bad(format!("there is no table {value}")))?;
-                query.table.replace(table).is_none()
-            }
-            "last" => {
-                let last = usize::try_from(number(name, value)?).unwrap_or(usize::MAX);
-                if !(1..=HISTORY_ENTRIES).contains(&last) {
-                    return Err(bad(format!(
-                        "last must be from 1 to {HISTORY_ENTRIES}, not {value}"
-                    )));
-                }
-                query.last.replace(last).is_none()
-            }
-            "since" => query.since.replace(number(name, value)?).is_none(),
-            _ => {
-                let known = "the parameters are table, last, since and player";
-                return Err(bad(format!("unexpected {name:?}: {known}")));
-            }
-        };
-        if !is_first {
-            return Err(bad(format!("{name} is given twice")));
-        }
+/// Reads the parameters of `GET /v1/history` other than `player`, which may be a label.
+pub(super) fn query(query: &mut Query<'_>) -> Result<HistoryQuery, RequestError> {
+    let (table, last) = (query.number("table")?, query.number("last")?);
+    if let Some(last) = last.filter(|last| !(1..=HISTORY_ENTRIES).contains(last)) {
+        let message = format!("last must be from 1 to {HISTORY_ENTRIES}, not {last}");
+        return Err(RequestError::invalid(message));
     }
-    Ok(query)
+    let since = query.number("since")?;
+    // Zero is the start in any unit.
+    if let Some(ms) = since.filter(|ms| *ms != 0 && !HISTORY_SINCE.contains(ms)) {
+        let advice = if ms < *HISTORY_SINCE.start() {
+            "before 1974: multiply a Unix time in seconds by 1000, or give 0 for all entries"
+        } else {
+            "after the year 5000: convert microseconds or nanoseconds"
+        };
+        return Err(RequestError::invalid(format!("since={ms} is in Unix milliseconds, {advice}")));
+    }
+    Ok(HistoryQuery { table, last, since, player: None })
 }
 
-/// Splits the query of `GET /v1/history/pages` into its cursor and the rest.
-pub(super) fn cursor(query: &str) -> Result<(HistoryCursor, Vec<Parameter<'_>>), RequestError> {
-    let bad = |message: &str| RequestError::invalid(message);
-    let mut cursor = HistoryCursor::default();
-    let mut rest = Vec::new();
-    for (name, value) in parameters(query) {
-        match name.as_ref() {
-            "from" => cursor.from = numeric(&value).map_err(|_| bad("from must be a number"))?,
-            "bank" => cursor.bank = value.parse().map_err(|_| bad("bank must be true or false"))?,
-            _ => rest.push((name, value)),
-        }
-    }
-    Ok((cursor, rest))
+/// Reads the cursor of `GET /v1/history/pages`.
+pub(super) fn cursor(query: &mut Query<'_>) -> Result<HistoryCursor, RequestError> {
+    Ok(HistoryCursor { from: query.number("from")?.unwrap_or(0), bank: query.flag("bank")? })
 }
 
 /// Handles `GET /v1/history/pages`.
@@ -443,7 +420,7 @@ mod tests {
 
     #[test]
     fn query_errors_name_the_invalid_parameter() {
-        let query = |text| query(&parameters(text).collect::<Vec<_>>());
+        let query = |text: &str| query(&mut Query::split(&format!("?{text}")).1);
         let wanted = HistoryQuery {
             table: Some(3),
             last: Some(20),
@@ -453,14 +430,14 @@ mod tests {
         assert_eq!(query("table=3&last=20&since=1800000000000"), Ok(wanted));
         assert_eq!(query(""), Ok(HistoryQuery::default()));
         let wrong = [
-            ("table=one", "table must be a number"),
-            ("table=99999999999", "no table"),
+            ("table=one", "table must be a whole number"),
+            ("table=99999999999", "table must be a whole number in range"),
             ("last=0", "from 1 to 10000"),
             ("last=10001", "from 1 to 10000"),
-            ("last=5&last=6", "twice"),
-            ("since=-1", "since must be a number"),
-            ("before=1", "unexpected"),
-            ("table", "table must be a number"),
+            ("last=5&last=6", "only once"),
+            ("since=-1", "since must be a whole number"),
+            ("since=1800000000", "multiply a Unix time in seconds by 1000"),
+            ("table", "table must be a whole number"),
         ];
         for (text, why) in wrong {
             let failure = query(text).unwrap_err();

@@ -1,6 +1,6 @@
 //! The local API of a node, for other programs on the same machine.
 //!
-//! [`ApiRequest::parse`] maps a method and path to a request, and [`Service::serve`] handles it
+//! [`Head::parse`] maps a method, target and headers to a request, and [`Service::serve`] handles it
 //! for a running node; a driver transports both over HTTP. Most responses are computed by the plain
 //! functions here, from the node's state and the request.
 //!
@@ -24,6 +24,7 @@ mod group_terms;
 mod guest;
 mod hand_file;
 mod hands;
+mod head;
 mod history;
 mod hub;
 mod idempotency;
@@ -60,7 +61,6 @@ mod undecided;
 #[cfg(test)]
 #[path = "../../../../protocol/tests/golden/vectors.rs"]
 mod vectors;
-mod warnings;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, ApiResponse, Body, ErrorBody, Lines};
@@ -105,9 +105,10 @@ pub use events::{After, EventId, Follow};
 pub use group_terms::{GroupRenewal, GroupTerms};
 pub use guest::Guest;
 pub use hands::{BANKROLL, Hands};
+pub use head::{Head, Header, unexpected_body};
 pub use history::{
-    EntryView, HISTORY_ENTRIES, HISTORY_LAST, HistoryCursor, HistoryPageView, HistoryQuery,
-    HistoryView, LedgerView, ResultView, SessionView,
+    EntryView, HISTORY_ENTRIES, HISTORY_LAST, HISTORY_SINCE, HistoryCursor, HistoryPageView,
+    HistoryQuery, HistoryView, LedgerView, ResultView, SessionView,
 };
 pub use hub::Hub;
 pub use idempotency::IdempotencyKey;

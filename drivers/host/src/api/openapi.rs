@@ -40,8 +40,8 @@ The local API of a BitCraps node. It is served on the Unix socket `api.sock` in 
 directory, without a token, and with `--api` also on a loopback TCP address.
 
 Keys, hashes and ids are strings of 64 hex digits, chips and heights are integers up to 2^64 - 1, \
-and times are Unix milliseconds. Responses may gain fields; request bodies with unknown fields \
-are refused. Labels may be percent-encoded. For `application/x-ndjson`, the schema describes \
+and times are Unix milliseconds. Responses may gain fields. Unknown fields in a request, and \
+unknown or repeated parameters, are refused. Labels may be percent-encoded. For `application/x-ndjson`, the schema describes \
 one line. Light nodes and relays respond with `refused` to operations that they cannot serve.";
 
 /// The error responses: status, component name and description.
@@ -139,19 +139,26 @@ fn describe_chain(api: &mut Description) {
             json!({ "type": "object", "additionalProperties": { "type": "string" } }),
         );
     let last = format!("The number of latest entries; {HISTORY_LAST} by default without `since`.");
-    let since = "Only entries from this time on, in Unix milliseconds.";
+    let since = "Only entries from this time on, in Unix milliseconds. A time in another unit is \
+                 refused.";
+    let (earliest, latest) = super::HISTORY_SINCE.into_inner();
+    let time = json!({
+        "type": "integer",
+        "anyOf": [{ "minimum": earliest, "maximum": latest }, { "minimum": 0, "maximum": 0 }],
+        "examples": [0],
+    });
     api.get("/v1/history", "getHistory", "Get an account's history")
         .account("query", "player", "The account; this node's by default.")
         .parameter("query", "table", "Only entries at this table.", integer(0, u32::MAX.into()))
         .parameter("query", "last", &last, integer(1, HISTORY_ENTRIES as u64))
-        .parameter("query", "since", since, integer(0, u64::MAX))
+        .parameter("query", "since", since, time.clone())
         .returns::<HistoryView>(200, "The history.");
     let (newest, bank) = ("Start this many entries before the end.", "Read the bank of `table`.");
     api.get("/v1/history/pages", "getHistoryPage", "Read a whole ledger, oldest entries first")
         .account("query", "player", "The account; this node's by default.")
         .parameter("query", "table", "Only entries at this table.", integer(0, u32::MAX.into()))
         .parameter("query", "last", newest, integer(1, HISTORY_ENTRIES as u64))
-        .parameter("query", "since", since, integer(0, u64::MAX))
+        .parameter("query", "since", since, time)
         .parameter("query", "from", "The `next` of the previous page.", integer(0, u64::MAX))
         .parameter("query", "bank", bank, json!({ "type": "boolean" }))
         .fails(&[404])
@@ -538,13 +545,14 @@ fn every_route_is_described() {
 }
 
 #[test]
-fn router_accepts_the_described_parameters_and_bodies() {
+fn router_accepts_exactly_the_described_parameters_keys_and_bodies() {
     for (method, path, operation) in operations() {
-        let mut target = format!("{path}?");
+        let (mut target, mut names, mut takes_key) = (format!("{path}?"), BTreeSet::new(), false);
         for parameter in operation["parameters"].as_array().into_iter().flatten() {
             let name = parameter["name"].as_str().unwrap();
             let value = match (name, parameter["schema"]["type"].as_str().unwrap()) {
                 ("probe", _) => "live",
+                ("since", _) => "0",
                 ("after", _) | (_, "integer") => "1",
                 (_, "boolean") => "true",
                 _ => KEY,
@@ -553,23 +561,25 @@ fn router_accepts_the_described_parameters_and_bodies() {
                 "path" => target = target.replace(&format!("{{{name}}}"), value),
                 // The TCP listener removes the token before routing.
                 "query" if name == "token" => {}
-                "query" => target += &format!("{name}={value}&"),
-                _ => {}
+                "query" => {
+                    target += &format!("{name}={value}&");
+                    names.insert(name);
+                }
+                _ => takes_key |= name == "Idempotency-Key",
             }
         }
         let request = ApiRequest::parse(&method, &target).ok().expect(&target);
         let has_body = operation.get("requestBody").is_some();
         assert_eq!(request.takes_body(Some(JSON)), Ok(has_body), "{method} {target}");
         assert_eq!(request.is_write(), method == "POST", "{method} {target}");
+        assert_eq!(request.takes_key(), takes_key, "{method} {target}");
 
-        // Any other parameter is refused, or causes the only warning.
+        // The refusal of any other parameter lists those that the router reads.
         target += "unknown=1";
-        let Ok(request) = ApiRequest::parse(&method, &target) else {
-            assert!(request.reads_query(), "{method} {target}");
-            continue;
-        };
-        let warnings = super::warnings::of_head(&request, &target, &[]);
-        let subjects: Vec<_> = warnings.iter().map(|warning| warning.subject).collect();
-        assert_eq!(subjects, [super::warnings::Subject::Parameter], "{method} {target}");
+        let refusal = ApiRequest::parse(&method, &target).expect_err(&target);
+        let super::Body::Json(refusal) = refusal.body else { panic!("an error is JSON") };
+        let ErrorBody { error } = serde_json::from_slice(&refusal).unwrap();
+        let listed = error.message.split_once("takes only ").map_or("", |(_, listed)| listed);
+        assert_eq!(listed, Vec::from_iter(names).join(", "), "{method} {target}");
     }
 }

@@ -122,14 +122,10 @@ pub enum ApiRequest {
 pub struct Call<'a> {
     /// The sender.
     pub caller: Caller<'a>,
-    /// The body; empty unless [`ApiRequest::takes_body`].
+    /// The body, which has passed [`Head::check_body`](super::Head::check_body).
     pub body: &'a [u8],
-    /// The `Idempotency-Key` header. Requests that spend nothing ignore it.
+    /// The `Idempotency-Key` header. A write that would not obey it is refused.
     pub key: Option<&'a IdempotencyKey>,
-    /// The path and query from which the request was parsed. Only warnings depend on it.
-    pub target: &'a str,
-    /// The names of all its headers. Only warnings depend on them.
-    pub header_names: &'a [&'a str],
 }
 
 /// The sender of a request.
@@ -222,33 +218,14 @@ impl ApiRequest {
         )
     }
 
-    /// Whether the router reads the query, and refuses a parameter that it does not know.
-    pub(super) fn reads_query(&self) -> bool {
-        matches!(
-            self.route_only(),
-            Self::Labels(_)
-                | Self::Seat(..)
-                | Self::Receipt(..)
-                | Self::History(_)
-                | Self::HistoryPage(..)
-                | Self::Activity(_)
-                | Self::Blocks(_)
-                | Self::Transaction { .. }
-                | Self::Events(_)
-        )
+    /// Whether an idempotency key can keep it from being repeated.
+    pub(super) const fn takes_key(&self) -> bool {
+        matches!(self, Self::Submit | Self::Invite | Self::InviteGroup)
     }
 
     /// Whether its method is `POST`.
     pub(super) fn is_write(&self) -> bool {
         self.policy().has_body || matches!(self, Self::Cancel | Self::Snapshot)
-    }
-
-    /// Returns the request without its player's name and its demand.
-    pub(super) fn route_only(&self) -> &Self {
-        if let Self::ByName(request, _) | Self::Consistent(request, _) = self {
-            return request.route_only();
-        }
-        self
     }
 
     pub(super) fn policy(&self) -> Policy {
@@ -305,18 +282,12 @@ impl ApiRequest {
 impl<'a> Call<'a> {
     /// Creates a call without an idempotency key.
     pub const fn new(caller: Caller<'a>, body: &'a [u8]) -> Self {
-        Self { caller, body, key: None, target: "", header_names: &[] }
+        Self { caller, body, key: None }
     }
 
     /// Sets the idempotency key.
     #[must_use]
     pub const fn key(self, key: Option<&'a IdempotencyKey>) -> Self {
         Self { key, ..self }
-    }
-
-    /// Sets the target and the names of the headers, so that the response can warn of ignored ones.
-    #[must_use]
-    pub const fn head(self, target: &'a str, header_names: &'a [&'a str]) -> Self {
-        Self { target, header_names, ..self }
     }
 }

@@ -12,7 +12,7 @@ use percent_encoding::percent_decode_str;
 use super::answer::Answer;
 #[expect(deprecated, reason = "released paths")]
 pub use super::compat::route::{Route, body_broken, body_too_long, body_too_slow};
-use super::query_string::{Parameter, numeric, only, parameters, with_plus};
+use super::query_string::{Query, with_plus};
 use super::{
     After, ApiRequest, CauseCode, Code, Consistency, Follow, HistoryQuery, LABEL_KEYS, Probe,
     RequestError, names, parse_peer,
@@ -43,33 +43,32 @@ pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub(super) const OPENAPI: &str = include_str!("openapi.json");
 
 pub(super) const GET: &str = "GET";
-const POST: &str = "POST";
+pub(super) const POST: &str = "POST";
 
 impl ApiRequest {
     /// Routes a request by its `method` and `target` (path and query).
     ///
     /// # Errors
     ///
-    /// Returns the error response to send for an unknown path, a wrong method or an invalid
-    /// parameter.
+    /// Returns the error response to send for an unknown path, a wrong method, or a parameter that
+    /// is unknown, repeated or invalid.
     pub fn parse(method: &str, target: &str) -> Result<Self, Answer> {
-        let Some((path, query)) = target.split_once('?') else {
-            return Self::route(method, target);
+        let (path, mut query) = Query::split(target);
+        let request = Self::route(method, path, &mut query)?;
+        let demand = if request.reads_chain() {
+            Consistency::read(&mut query)?
+        } else {
+            Consistency::default()
         };
-        let (demand, rest) = Consistency::split(query);
-        let request = Self::route(method, &format!("{path}?{rest}"))?;
-        if !request.reads_chain() {
-            return Self::route(method, target);
-        }
+        query.finish()?;
         Ok(match demand {
             demand if demand == Consistency::default() => request,
             demand => Self::Consistent(Box::new(request), demand),
         })
     }
 
-    /// Routes a request without regard to the parameters of a [`Consistency`].
-    pub(super) fn route(method: &str, target: &str) -> Result<Self, Answer> {
-        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    /// Routes a request, and reads the parameters that are its own.
+    fn route(method: &str, path: &str, query: &mut Query<'_>) -> Result<Self, Answer> {
         let segments: Vec<&str> = path.split('/').skip(1).take(MAX_SEGMENTS).collect();
         let ["v1", segments @ ..] = &segments[..] else { return Err(no_path().into()) };
         let (allowed, route) = match *segments {
@@ -88,7 +87,7 @@ impl ApiRequest {
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["games"] => (GET, Ok(Self::Games)),
             ["games", host] => (GET, parse_peer(host).map(Self::Game)),
-            ["history"] => (GET, history(parameters(query).collect(), Self::History)),
+            ["history"] => (GET, history(query, Self::History)),
             ["history", "pages"] => (GET, history_page(query)),
             ["activity"] => (GET, activity(query)),
             ["header"] => (GET, Ok(Self::Header)),
@@ -135,7 +134,7 @@ impl ApiRequest {
     }
 
     /// Applies the `Accept` and `Last-Event-ID` headers, which only affect event streams.
-    pub fn with_headers(
+    pub(super) fn with_headers(
         self,
         accept: Option<&str>,
         last_event_id: Option<&str>,
@@ -153,7 +152,7 @@ impl ApiRequest {
 
     /// Whether the request has a body, which must be JSON. The content type is required because a
     /// page of another website cannot send it without a preflight request.
-    pub fn takes_body(&self, content_type: Option<&str>) -> Result<bool, RequestError> {
+    pub(super) fn takes_body(&self, content_type: Option<&str>) -> Result<bool, RequestError> {
         if !self.policy().has_body {
             return Ok(false);
         }
@@ -213,32 +212,26 @@ fn table(id: &str) -> Result<TableId, RequestError> {
     number.map(TableId)
 }
 
-fn seat(id: &str, query: &str) -> Result<ApiRequest, RequestError> {
-    with_player(ApiRequest::Seat(table(id)?, None), only(query, "player")?.as_deref())
+fn seat(id: &str, query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    with_player(ApiRequest::Seat(table(id)?, None), query.text("player")?)
 }
 
-fn receipt(id: &str, round: &str, query: &str) -> Result<ApiRequest, RequestError> {
+fn receipt(id: &str, round: &str, query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
     let table = table(id)?;
     let number = round.parse().map_err(|_| bad(format!("{round:?} is not a round number")));
-    with_player(ApiRequest::Receipt(table, Round(number?), None), only(query, "player")?.as_deref())
+    with_player(ApiRequest::Receipt(table, Round(number?), None), query.text("player")?)
 }
 
 fn history(
-    parameters: Vec<Parameter<'_>>,
+    query: &mut Query<'_>,
     route: impl FnOnce(HistoryQuery) -> ApiRequest,
 ) -> Result<ApiRequest, RequestError> {
-    let (players, rest): (Vec<_>, Vec<_>) =
-        parameters.into_iter().partition(|(name, _)| name == "player");
-    if players.len() > 1 {
-        return Err(bad("player is given twice".into()));
-    }
-    let player = players.first().map(|(_, player)| player.as_ref());
-    with_player(route(super::history::query(&rest)?), player)
+    with_player(route(super::history::query(query)?), query.text("player")?)
 }
 
-fn history_page(query: &str) -> Result<ApiRequest, RequestError> {
-    let (cursor, rest) = super::history::cursor(query)?;
-    history(rest, |query| ApiRequest::HistoryPage(query, cursor))
+fn history_page(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    let cursor = super::history::cursor(query)?;
+    history(query, |selection| ApiRequest::HistoryPage(selection, cursor))
 }
 
 fn peer_chat(id: &str) -> Result<ApiRequest, RequestError> {
@@ -255,8 +248,8 @@ fn with_player(route: ApiRequest, player: Option<&str>) -> Result<ApiRequest, Re
     Ok(route.for_player(parse_peer(player)?))
 }
 
-fn labels(query: &str) -> Result<ApiRequest, RequestError> {
-    let keys = only(query, "keys")?.unwrap_or_default();
+fn labels(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    let keys = query.text("keys")?.unwrap_or_default();
     let keys: Vec<_> = keys.split_terminator(',').map(parse_peer).collect::<Result<_, _>>()?;
     if keys.len() > LABEL_KEYS {
         return Err(bad(format!("request at most {LABEL_KEYS} keys at a time")));
@@ -269,42 +262,24 @@ fn decoded(segment: &str) -> String {
     percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
-fn blocks(query: &str) -> Result<ApiRequest, RequestError> {
-    let from = only(query, "from")?.and_then(|from| numeric(&from).ok());
-    let from = from.ok_or_else(|| bad("the first height is missing: ?from=NUMBER".into()));
-    from.map(|from| ApiRequest::Blocks(Height(from)))
+fn blocks(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    let from = query.number("from")?;
+    let from = from.ok_or_else(|| bad("the first height is missing: ?from=NUMBER".into()))?;
+    Ok(ApiRequest::Blocks(Height(from)))
 }
 
-fn events(query: &str) -> Result<ApiRequest, RequestError> {
-    let mut follow = Follow::default();
-    for (name, value) in parameters(query) {
-        match (name.as_ref(), value.as_ref()) {
-            ("after", "") => {}
-            ("after", seen) => follow.after = Some(After::parse(&with_plus(seen))?),
-            ("snapshot", "" | "true") => follow.snapshot = true,
-            ("snapshot", "false") => follow.snapshot = false,
-            _ => {
-                let pair = format!("{name}={value}");
-                let known = "the parameters are after=EVENT_ID and snapshot";
-                return Err(bad(format!("unexpected {pair:?}: {known}")));
-            }
-        }
-    }
-    Ok(ApiRequest::Events(follow))
+fn events(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    let after = query.text("after")?.filter(|seen| !seen.is_empty());
+    let after = after.map(|seen| After::parse(&with_plus(seen))).transpose()?;
+    Ok(ApiRequest::Events(Follow { after, snapshot: query.flag("snapshot")?, ..Follow::default() }))
 }
 
-fn activity(query: &str) -> Result<ApiRequest, RequestError> {
-    let after = only(query, "after")?.unwrap_or("0".into());
-    let invalid = |_| bad(format!("after must be a block height, not {after:?}"));
-    numeric(&after).map(ApiRequest::Activity).map_err(invalid)
+fn activity(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    Ok(ApiRequest::Activity(query.number("after")?.unwrap_or(0)))
 }
 
-fn transaction(id: &str, query: &str) -> Result<ApiRequest, RequestError> {
-    let wait = match only(query, "wait")?.as_deref() {
-        None | Some("false") => false,
-        Some("true") => true,
-        Some(other) => return Err(bad(format!("wait must be true or false, not {other:?}"))),
-    };
+fn transaction(id: &str, query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    let wait = query.flag("wait")?;
     let id = id.parse().map_err(|_| bad(format!("{id:?} is not a transaction id")))?;
     Ok(ApiRequest::Transaction { id, wait })
 }
@@ -325,7 +300,7 @@ mod tests {
         let hash = Hash([0x1f; 32]);
         let cases = [
             ("/v1/status", ApiRequest::Status),
-            ("/v1/status?whatever", ApiRequest::Status),
+            ("/v1/status?&", ApiRequest::Status),
             ("/v1/metrics", ApiRequest::Metrics),
             ("/v1/supply", ApiRequest::Supply),
             ("/v1/activity?after=7", ApiRequest::Activity(7)),
@@ -355,6 +330,10 @@ mod tests {
             (&format!("/v1/games/{id}"), ApiRequest::Game(PeerId([0x1f; 32]))),
             ("/v1/header", ApiRequest::Header),
             ("/v1/history", ApiRequest::History(HistoryQuery::default())),
+            (
+                "/v1/history?since=0",
+                ApiRequest::History(HistoryQuery { since: Some(0), ..HistoryQuery::default() }),
+            ),
             ("/v1/blocks?from=12", ApiRequest::Blocks(Height(12))),
             (&format!("/v1/transactions/{id}"), ApiRequest::Transaction { id: hash, wait: false }),
             (
@@ -434,7 +413,12 @@ mod tests {
             "/v1/history?player=anna&player=bert",
             "/v1/events?after=yesterday",
             "/v1/events?afer=18",
-            "/v1/events?snapshot=1",
+            "/v1/events?snapshot=2",
+            "/v1/events?after=1&after=2",
+            "/v1/history/pages?from=1&from=2",
+            "/v1/history?since=1800000000",
+            "/v1/history/pages?since=60",
+            "/v1/history?since=1800000000000000",
             "/v1/transactions/xyz",
         ] {
             assert_eq!(route(GET, target), Err(400), "{target}");

@@ -25,12 +25,13 @@ use bitcraps_protocol::node::Status;
 use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
-use self::context::{Context, WarningLog};
+use self::context::Context;
 use super::answer::{Answer, ApiResponse, Body, ErrorBody};
 use super::application::Application;
 use super::group_link::GroupLink;
 use super::group_terms::Renewals;
 use super::guest::Guest;
+use super::head::unused_key;
 use super::hub::{Hub, Timeout};
 use super::invite::Inviter;
 use super::labels::Labeller;
@@ -45,9 +46,7 @@ use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, no_path};
 use super::submitter::Submitter;
 use super::timeline::keeper::Timekeeper;
-use super::{
-    CauseCode, Code, ConditionView, IdempotencyKey, Outcome, PluginView, RequestError, warnings,
-};
+use super::{CauseCode, Code, ConditionView, IdempotencyKey, Outcome, PluginView, RequestError};
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -71,7 +70,6 @@ pub struct Service {
     labeller: Labeller,
     owners: TableOwners,
     auditor: Auditor,
-    warning_log: WarningLog,
     odds: StdArc<OddsMemory>,
     application: StdArc<Mutex<Application>>,
     is_light: bool,
@@ -113,7 +111,6 @@ impl Service {
             group_link: GroupLink::new(data_dir),
             short_codes: short_codes::ShortCodes::default(),
             auditor,
-            warning_log: WarningLog::new(),
             odds: StdArc::default(),
             application: StdArc::new(Mutex::new(Application::load(DataDir::new(data_dir)))),
             is_light: status.light,
@@ -234,16 +231,11 @@ impl Service {
     ) -> ApiResponse {
         let is_strict = matches!(request, ApiRequest::Consistent(..));
         let reader = Reader::new(&self.handle, &self.progress, is_strict);
-        let (context, is_write) = (Context::new(&call, &self.warning_log), request.is_write());
-        context.warn(warnings::of_head(&request, call.target, call.header_names));
+        let context = Context::new(call.key);
         let result = self.try_respond(&reader, request, call, &context, pin!(timeout)).await;
-        if is_write && result.is_ok() && context.has_unused_key() {
-            context.warn([warnings::unused_key()]);
-        }
         ApiResponse {
             answer: result.unwrap_or_else(|error| self.error_response(error)),
             block: reader.stamp(),
-            warnings: context.take_warnings(),
             is_replay: context.is_replay(),
         }
     }
@@ -274,10 +266,13 @@ impl Service {
         &self,
         reader: &Reader<'_>,
         request: ApiRequest,
-        Call { caller, body, .. }: Call<'_>,
+        Call { caller, body, key }: Call<'_>,
         context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
+        if key.is_some() && request.is_write() && !request.takes_key() {
+            return Err(unused_key());
+        }
         match (caller, request) {
             (caller, ApiRequest::Consistent(request, demand)) => {
                 self.read_consistently(reader, *request, demand, caller, context, timeout).await

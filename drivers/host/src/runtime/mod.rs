@@ -38,7 +38,6 @@ mod workers;
 pub use contacts::{Away, Unreachable};
 #[doc(hidden)]
 pub use diagnosis::Activity;
-pub(crate) use diagnosis::Throttle;
 pub use gateways::{Gateways, KeyService, Route};
 pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
 pub(crate) use host::check_light_key;

@@ -68,9 +68,9 @@ pub(super) fn events_token(token: &str) -> String {
 pub(super) fn split_events_token(method: &Method, uri: &Uri) -> Option<(String, String)> {
     const PATH: &str = "/v1/events";
     let query = uri.query().filter(|_| method == Method::GET && uri.path() == PATH)?;
-    let pairs = form_urlencoded::parse(query.as_bytes());
-    let (_, token) = pairs.clone().find(|(name, _)| name == "token")?;
-    let rest = pairs.filter(|(name, _)| name != "token");
+    let mut rest: Vec<_> = form_urlencoded::parse(query.as_bytes()).collect();
+    // A second token stays, for the router to refuse.
+    let (_, token) = rest.remove(rest.iter().position(|(name, _)| name == "token")?);
     let rest = form_urlencoded::Serializer::new(String::new()).extend_pairs(rest).finish();
     Some((token.into_owned(), format!("{PATH}?{rest}")))
 }
@@ -200,7 +200,10 @@ mod tests {
         let events = "/v1/events?after=1&token=t&snapshot";
         assert_eq!(split(Method::GET, events).unwrap(), "t /v1/events?after=1&snapshot=");
         let encoded = "/v1/events?after=+1%26token=x&token=%74&token=u";
-        assert_eq!(split(Method::GET, encoded).unwrap(), "t /v1/events?after=+1%26token%3Dx");
+        assert_eq!(
+            split(Method::GET, encoded).unwrap(),
+            "t /v1/events?after=+1%26token%3Dx&token=u"
+        );
         assert_eq!(split(Method::POST, events), None);
         assert_eq!(split(Method::GET, "/v1/status?token=t"), None);
 

@@ -47,7 +47,7 @@ pub(crate) use self::guard::{host_name, is_loopback};
 pub(crate) use self::listen::Listeners;
 use self::plugin::ThrottledPlugin;
 use self::serve::Server;
-pub(crate) use self::serve::{carried, read_body};
+pub(crate) use self::serve::{carried, check_plain, read_body};
 use crate::sys::LocalListener;
 use crate::tcp::RebindingListener;
 

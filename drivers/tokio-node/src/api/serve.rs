@@ -10,15 +10,15 @@ use bitcraps_host::api::route::{
     truncated_body,
 };
 use bitcraps_host::api::{
-    ActiveRequest, Answer, ApiRequest, ApiResponse, Body, Call, Caller, Connection, IdempotencyKey,
-    Lines, RequestError, Service,
+    ActiveRequest, Answer, ApiResponse, Body, Call, Caller, Connection, Head, Header, Lines,
+    RequestError, Service,
 };
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
 use http_body_util::{BodyExt as _, Either, Full, LengthLimitError, Limited};
 use hyper::body::{Frame, Incoming};
 use hyper::header::{
-    ACCEPT, ACCESS_CONTROL_ALLOW_ORIGIN, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER,
+    ACCESS_CONTROL_ALLOW_ORIGIN, ALLOW, CONTENT_TYPE, HeaderMap, HeaderValue, RETRY_AFTER,
     WWW_AUTHENTICATE,
 };
 use hyper::{Request, Response, StatusCode};
@@ -28,9 +28,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::guard::{admit, admit_reader, split_events_token};
 use super::listen::Handler;
 use super::plugin::{PAUSE_FACTOR, ThrottledPlugin};
-
-/// The header with which a client resumes an event stream.
-const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
 /// The number of lines buffered for a slow client.
 const BUFFERED_LINES: usize = 16;
@@ -96,26 +93,30 @@ impl Server {
         target: &str,
         connection: &Connection,
     ) -> Result<(ApiResponse, ActiveRequest), Answer> {
-        let (head, body) = request.into_parts();
-        let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
-        let route = ApiRequest::parse(head.method.as_str(), target)?;
-        let route = route.with_headers(header(ACCEPT), header(LAST_EVENT_ID))?;
-        let keys = head.headers.get_all(IdempotencyKey::HEADER);
-        let key = IdempotencyKey::parse_headers(keys.iter().map(HeaderValue::as_bytes))?;
-        let content_type = header(CONTENT_TYPE);
-        let body = match route.takes_body(content_type)? {
-            true => read_body(body).await?,
-            false => Bytes::new(),
-        };
+        let (parts, body) = request.into_parts();
+        let head = Head::parse(parts.method.as_str(), target, &header_list(&parts.headers))?;
+        let body = read_body(body).await?;
+        head.check_body(&body)?;
+        let Head { request: route, key, .. } = head;
         let active = connection.start(&route)?;
-        let names: Vec<_> = head.headers.keys().map(HeaderName::as_str).collect();
-        let call = Call::new(Caller::Owner, &body).key(key.as_ref()).head(target, &names);
+        let call = Call::new(Caller::Owner, &body).key(key.as_ref());
         let answer = match &self.plugin {
             None => self.service.serve(route, call, sleep(active.wait_limit())).await,
             Some(plugin) => plugin.answer(&self.service, route, call, active.wait_limit()).await,
         };
         Ok((answer, active))
     }
+}
+
+/// Lists headers for [`Head`].
+fn header_list(headers: &HeaderMap) -> Vec<Header<'_>> {
+    headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes())).collect()
+}
+
+/// Checks a request to a route outside `/v1`, which has neither parameters nor guards.
+pub(crate) fn check_plain(request: &Request<Incoming>) -> Result<(), RequestError> {
+    let target = request.uri().path_and_query().map_or("", |target| target.as_str());
+    Head::check_plain(request.method().as_str(), target, &header_list(request.headers()))
 }
 
 /// Reads a request body, with a size limit and a timeout.

@@ -8,14 +8,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 
 use bitcraps_host::Handle;
-use bitcraps_host::api::{Answer, monitor};
+use bitcraps_host::api::{Answer, monitor, unexpected_body};
 use futures_util::future::FutureExt as _;
 use hyper::Request;
-use hyper::body::Incoming;
+use hyper::body::{Body as _, Incoming};
 use tokio::sync::watch;
 
 use super::found;
-use crate::api::{Listeners, carried};
+use crate::api::{Listeners, carried, check_plain};
 use crate::tcp::RebindingListener;
 
 /// The monitor listener, which closes on drop.
@@ -57,8 +57,14 @@ impl Monitor {
                 return std::future::ready(Ok(answer)).boxed();
             }
             let phase = if reads.load(Relaxed) { "starting" } else { "initializing" };
-            let answer = carried(monitor(method, path, examined.get().ok_or(phase)));
-            std::future::ready(Ok(answer)).boxed()
+            let answer = match check_plain(&request) {
+                Err(error) => error.into(),
+                Ok(()) if method == "GET" && !request.body().is_end_stream() => {
+                    unexpected_body().into()
+                }
+                Ok(()) => monitor(method, path, examined.get().ok_or(phase)),
+            };
+            std::future::ready(Ok(carried(answer))).boxed()
         };
         listeners.serve_tcp(listener, Arc::new(answers));
         Ok(Self { at, node, has_keys, founding, _stop: stop, _listeners: listeners })

@@ -22,7 +22,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::guard::{self, single_header};
-use crate::api::read_body;
+use crate::api::{check_plain, read_body};
 
 /// The sender of a request.
 #[derive(Clone, Copy)]
@@ -113,8 +113,9 @@ impl Routes {
         request: Request<Incoming>,
         Sender { source, is_own_page, is_local, is_nearby }: Sender,
     ) -> Result<Answer, RequestError> {
+        check_headers(request.headers(), is_own_page)?;
+        check_plain(&request)?;
         let (head, body) = request.into_parts();
-        check_headers(&head.headers, is_own_page)?;
         let admit = |limit: &Mutex<RateLimit>| {
             limit.lock().unwrap_or_else(PoisonError::into_inner).admit(source, Instant::now())
         };

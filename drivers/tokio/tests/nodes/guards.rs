@@ -1,4 +1,4 @@
-//! A node says when it ignores a request's guard, and when a response is a replay.
+//! A node obeys a request's guard or refuses the request, and says when a response is a replay.
 
 use std::path::PathBuf;
 
@@ -6,10 +6,9 @@ use serde_json::{Value, json};
 use tokio::net::UnixStream;
 
 use crate::cli::{self, BITCRAPS, run, text};
-use crate::cluster::{Cluster, Member, until};
+use crate::cluster::{Cluster, Member};
 use crate::http::{JSON, Response, request, send};
 
-const WARNING: &str = "bitcraps-warning";
 const REPLAYED: &str = "idempotent-replayed";
 const PAY: &str = "POST /v1/transactions";
 
@@ -24,43 +23,40 @@ async fn payment(node: &Member) -> String {
     json!({ "operation": transfer, "wait": true }).to_string()
 }
 
-pub(crate) async fn ignored_guards_cause_warnings(program: PathBuf) {
+pub(crate) async fn unobeyed_guards_are_refused(program: PathBuf) {
     let cluster = Cluster::made_of(&[program], |_| Vec::new(), &[]).await;
     let node = &cluster.members[0];
     let (pay, key) = (payment(node).await, "Idempotency-Key: a");
-    for (line, header, body, parts) in [
-        (PAY, "X-Idempotency-Key: a", &*pay, &["only the header Idempotency-Key"][..]),
-        ("POST /v1/transactions?idempotency_key=a", "", &pay, &["\"idempotency_key\" is ignored"]),
-        ("POST /v1/invitations", key, "{}", &["Idempotency-Key is ignored"]),
-        ("POST /v1/cancellations", key, "", &["Idempotency-Key is ignored"]),
-        ("GET /v1/tables?min-height=999&%0D%0Aa%1B", "", "", &["min_height", r#""\r\na\u{1b}""#]),
-        ("GET /v1/history?since=1800000000", "", "", &["Unix milliseconds"]),
-        (PAY, key, &pay, &[]),
-        ("GET /v1/tables?min_height=1", key, "", &[]),
+    let open = |rest| format!(r#"{{"operation":{{"type":"open_table","name":"a",{rest}}}}}"#);
+    let (dotted, hurried) =
+        (open(r#""bank":500.000"#), open(r#""bank":5,"rules":{"window_ms":20}"#));
+    let account = format!("GET /v1/accounts/{}", node.address().await);
+    assert_eq!(call(node, PAY, "", &pay).await.status, 200);
+    let before = call(node, &account, "", "").await.json()["nonce"].as_u64().unwrap();
+    for (line, header, body, part) in [
+        (PAY, "X-Idempotency-Key: a", &*pay, "name it Idempotency-Key"),
+        ("POST /v1/transactions?dry_run=true", "", &pay, "takes no parameters"),
+        ("POST /v1/invitations", key, "{}", "send it without one"),
+        ("POST /v1/cancellations", key, "", "send it without one"),
+        ("POST /v1/cancellations", "", r#"{"id":"1f"}"#, "cannot select one"),
+        ("POST /v1/group-invitations", "", r#"{"expires_in_seconds":3600000}"#, "write 3600 "),
+        ("GET /v1/tables?fresh", "", r#"{"min_height":9}"#, "takes no body"),
+        ("GET /v1/tables?minHeight=999", "", "", "min_height"),
+        ("GET /v1/life?after=1", "", "", "takes no parameters"),
+        ("GET /v1/health/ready?fresh", "", "", "takes no parameters"),
+        ("GET /v1/history?since=1800000000", "", "", "Unix milliseconds"),
+        (PAY, "", &dotted, "500000"),
+        (PAY, "", &hurried, "20000"),
     ] {
         let response = call(node, line, header, body).await;
-        let warnings = response.headers(WARNING);
-        assert_eq!((response.status, warnings.len()), (200, parts.len()), "{line}: {warnings:?}");
-        for (warning, part) in warnings.iter().zip(parts) {
-            assert!(warning.contains(part), "{line}: {warning}");
-        }
+        assert_eq!(response.status, 400, "{line} {body}");
+        let error = &response.json()["error"];
+        assert_eq!((&error["code"], &error["effect"]), (&json!("bad_request"), &json!("none")));
+        assert!(error["message"].as_str().unwrap().contains(part), "{line}: {error}");
     }
-
-    let many: String = (0..100).map(|number| format!("p{number}&")).collect();
-    let flood = call(node, &format!("GET /v1/status?{many}"), "", "").await;
-    assert_eq!(flood.headers(WARNING).len(), 8);
-    // The log is in order, and the flood does not hide another subject.
-    let missing = call(node, "GET /v1/tables/9?fresh=perhaps", "", "").await;
-    assert_eq!((missing.status, missing.headers(WARNING).len()), (404, 1));
-    let log = until("the last warning is logged", async || {
-        let log = std::fs::read_to_string(node.data_dir.join("log")).unwrap();
-        log.contains("neither true nor false").then_some(log)
-    })
-    .await;
-    for part in ["header Idempotency-Key", "min_height", "milliseconds", r#""\r\na\u{1b}""#] {
-        assert!(log.contains(part), "{part}: {log}");
-    }
-    assert!(!log.contains("\"p2\""), "{log}");
+    // It is final after any transaction that a refused request might have caused.
+    assert_eq!(call(node, PAY, key, &pay).await.status, 200);
+    assert_eq!(call(node, &account, key, "").await.json()["nonce"], before + 1);
 }
 
 pub(crate) async fn replays_are_marked(program: PathBuf) {
@@ -91,8 +87,8 @@ pub(crate) async fn replays_are_marked(program: PathBuf) {
 }
 
 #[tokio::test]
-async fn ignored_guard_causes_a_warning_in_the_response_and_the_log() {
-    ignored_guards_cause_warnings(BITCRAPS.into()).await;
+async fn unobeyed_guard_is_refused_without_any_effect() {
+    unobeyed_guards_are_refused(BITCRAPS.into()).await;
 }
 
 #[tokio::test]
@@ -126,5 +122,8 @@ async fn command_says_that_it_has_replayed() {
         }
     }
     let refused = run(home, &["invite", "--idempotency-key", "a"]).await;
-    assert_eq!(refused.status.code(), Some(2), "{refused:?}");
+    assert_eq!((refused.status.code(), &*refused.stdout), (Some(2), &[][..]));
+    // The unit is explicit, although the number of seconds looks like milliseconds.
+    cli::json(home, &["invite", "--group", "--expires", "125d"]).await;
+    cli::json(home, &["history", "--since", "1971-01-01"]).await;
 }

@@ -159,8 +159,8 @@ async fn limits_work_on_smol() {
 }
 
 #[tokio::test]
-async fn guards_are_reported_on_smol() {
-    crate::guards::ignored_guards_cause_warnings(light().await).await;
+async fn guards_are_obeyed_on_smol() {
+    crate::guards::unobeyed_guards_are_refused(light().await).await;
     crate::guards::replays_are_marked(light().await).await;
 }
 

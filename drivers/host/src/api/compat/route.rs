@@ -139,9 +139,9 @@ conversions! {
 
 impl Route {
     /// Like [`ApiRequest::parse`]. The response to `GET /v1/openapi.json` is returned as an error,
-    /// and a request without a `Route` gets status 404. It knows neither `min_height` nor `fresh`.
+    /// and a request without a `Route`, such as one with `min_height` or `fresh`, gets status 404.
     pub fn of(method: &str, target: &str) -> Result<Self, Answer> {
-        match ApiRequest::route(method, target)? {
+        match ApiRequest::parse(method, target)? {
             ApiRequest::OpenApi => Err(Answer::json(200, OPENAPI.into())),
             request => route_of(request).ok_or_else(|| no_path().into()),
         }

@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::BlockHash;
 
-use super::query_string::{numeric, parameters};
+use super::RequestError;
+use super::query_string::Query;
 
 /// The consistency level of a read. The default accepts the node's latest block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,40 +43,9 @@ impl Consistency {
         pairs.into_iter().flatten().collect::<Vec<_>>().join("&")
     }
 
-    /// Splits a query string into its demand and its other parameters.
-    pub(super) fn split(query: &str) -> (Self, String) {
-        let is_own = |pair: &&str| {
-            parameters(pair).any(|(name, value)| Self::of_parameter(&name, &value).is_some())
-        };
-        let (own, rest): (Vec<_>, Vec<_>) = query.split('&').partition(is_own);
-        (Self::parse(&own.join("&")), rest.join("&"))
-    }
-
-    /// Refuses nothing, because released nodes ignore both parameters. The strictest repeat wins.
-    fn parse(query: &str) -> Self {
-        let mut demand = Self::default();
-        for (name, value) in parameters(query) {
-            if let Some(Ok(part)) = Self::of_parameter(&name, &value) {
-                demand.fresh |= part.fresh;
-                demand.min_height = demand.min_height.max(part.min_height);
-            }
-        }
-        demand
-    }
-
-    /// Returns the demand of one parameter, or why its value is invalid. `None` for other names.
-    pub(super) fn of_parameter(name: &str, value: &str) -> Option<Result<Self, &'static str>> {
-        Some(match name {
-            "min_height" => {
-                numeric(value).map(Self::at_least).map_err(|_| "it is not a block height")
-            }
-            "fresh" => match &*value.to_lowercase() {
-                "" | "true" | "1" | "yes" => Ok(Self::FRESH),
-                "false" | "0" | "no" => Ok(Self::default()),
-                _ => Err("it is neither true nor false"),
-            },
-            _ => return None,
-        })
+    /// Reads the parameters that every read of the chain takes.
+    pub(super) fn read(query: &mut Query<'_>) -> Result<Self, RequestError> {
+        Ok(Self { min_height: query.number("min_height")?, fresh: query.flag("fresh")? })
     }
 }
 
@@ -146,19 +116,24 @@ mod tests {
     }
 
     #[test]
-    fn malformed_or_repeated_demand_is_not_refused() {
-        for query in ["fresh=1798866557", "min_height", "min_height=-1"] {
-            assert_eq!(get(&format!("tables?{query}")), Ok(ApiRequest::Tables), "{query}");
+    fn malformed_or_repeated_demand_is_refused() {
+        for query in [
+            "fresh=1798866557",
+            "fresh&fresh=false",
+            "min_height",
+            "min_height=-1",
+            "min_height=1e6",
+            "min_height=7&min_height=2",
+        ] {
+            assert_eq!(get(&format!("tables?{query}")), Err(400), "{query}");
         }
-        let strictest = Consistency { min_height: Some(7), fresh: true };
-        assert_eq!(Consistency::parse("fresh&fresh=false&min_height=7&min_height=2"), strictest);
     }
 
     /// A page of any origin may hold the token for events, and must not cause transactions.
     #[test]
     fn other_routes_take_no_demand() {
         assert_eq!(get("events?fresh"), Err(400));
-        assert_eq!(get("metrics?fresh=yes"), Ok(ApiRequest::Metrics));
+        assert_eq!(get("metrics?fresh=yes"), Err(400));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
 
-use super::spending::{parse_spending, parse_transaction};
+use super::spending::parse_transaction;
 use super::{Context, Reader, Service, Timeout, parse};
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
@@ -113,7 +113,7 @@ impl Service {
                 Answer::of(&spawn_blocking(move || api::fill_blocks(frame, records)).await?)
             }
             ApiRequest::Submit => {
-                self.submit(None, parse_transaction(body, context)?, context, timeout).await?
+                self.submit(None, parse_transaction(body)?, context, timeout).await?
             }
             ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
@@ -126,9 +126,7 @@ impl Service {
                 let lines = ask::query(handle, move |node| api::lines(node, room)).await?;
                 Answer::of(&self.owners.mark(room, lines).await)
             }
-            ApiRequest::Invite => {
-                self.invite(parse_spending(body, context)?, context, timeout).await?
-            }
+            ApiRequest::Invite => self.invite(parse(body)?, context, timeout).await?,
             ApiRequest::InviteGroup => {
                 let invitation =
                     self.invite_group(GroupRenewal::parse(body)?, context, timeout).await?;
@@ -202,7 +200,7 @@ impl Service {
             ApiRequest::Supply => return Err(light::refuses("add up all chips")),
             ApiRequest::Tables => Answer::of(&light::tables(reader).await?),
             ApiRequest::Submit => {
-                self.submit(None, parse_transaction(body, context)?, context, timeout).await?
+                self.submit(None, parse_transaction(body)?, context, timeout).await?
             }
             ApiRequest::Transaction { id, wait } => self.look_up(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),

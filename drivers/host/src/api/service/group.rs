@@ -7,9 +7,10 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 
 use super::{CauseCode, Code, Context, Outcome, RequestError, Service, Timeout};
+use crate::api::group_terms::looks_like_ms;
 use crate::api::submitter::{Accepted, Prepared, partial};
 use crate::api::timeline::keeper::block_time;
-use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask, warnings};
+use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
 use crate::sys::sync::lock;
 
 /// The longest lifetime of an invitation: ten years.
@@ -25,7 +26,6 @@ impl Service {
         mut timeout: Timeout<'_>,
     ) -> Result<GroupInvitationView, RequestError> {
         check(&request)?;
-        context.warn(warnings::of_renewal(&request));
         let keeps = request.keep_current && !request.new_link;
         let _guard = if keeps { None } else { Some(self.renewals.begin()?) };
         let read = |node: &Node| node.state().game(&node.address().peer).cloned();
@@ -44,9 +44,6 @@ impl Service {
         if renews {
             self.renew(request, context, game.as_ref(), table, timeout).await?;
             game = ask::query(&self.handle, read).await?;
-        } else {
-            // Showing the link is safe to repeat, and may be the retry of the request that created it.
-            context.note_key_used();
         }
         let current = game.and_then(|game| game.invitation);
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
@@ -188,6 +185,14 @@ fn check(request: &GroupRenewal) -> Result<(), RequestError> {
         format!("an invitation needs between 1 and {MEMBERS} places")
     } else if expires_in_seconds.is_some_and(|seconds| !(1..=MAX_SECONDS).contains(&seconds)) {
         "an invitation must expire after between one second and ten years".into()
+    } else if let Some(seconds) = expires_in_seconds.filter(|seconds| looks_like_ms(*seconds)) {
+        format!(
+            "expires_in_seconds: {seconds} looks like milliseconds: write {} if it is, or {} for \
+             about {} days",
+            seconds / 1000,
+            seconds - 1,
+            seconds / (24 * 60 * 60)
+        )
     } else {
         return Ok(());
     };

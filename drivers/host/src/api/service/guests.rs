@@ -44,7 +44,7 @@ impl Service {
         match request {
             ApiRequest::Events(follow) => self.follow(follow, guest.hears_chat()).await,
             ApiRequest::Submit => {
-                self.submit(Some(guest), parse_transaction(body, context)?, context, timeout).await
+                self.submit(Some(guest), parse_transaction(body)?, context, timeout).await
             }
             // Searching the history is not throttled, and its results evict the owner's outcomes.
             ApiRequest::Transaction { id, wait } if !self.is_relay => {

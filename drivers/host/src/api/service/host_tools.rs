@@ -17,9 +17,7 @@ use bitcraps_protocol::node::Node;
 use subtle::ConstantTimeEq as _;
 
 use super::keys::no_page;
-use super::{
-    Answer, Call, Caller, CauseCode, Code, Context, Outcome, RequestError, Service, Timeout, parse,
-};
+use super::{Answer, CauseCode, Code, Context, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::night_link::{bank_name, own_name};
 use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
@@ -149,8 +147,7 @@ impl Service {
         let game = game.ok_or_else(no_game)?;
         if let HostTool::Renew { new_link } = tool {
             let renewal = GroupRenewal { new_link, ..GroupRenewal::default() };
-            let context = Context::new(&Call::new(Caller::Owner, &[]), &self.warning_log);
-            self.invite_group(renewal, &context, timeout).await?;
+            self.invite_group(renewal, &Context::new(None), timeout).await?;
             return Ok(Answer::of(&()));
         }
         if let HostTool::Skip { player } = tool {

@@ -4,32 +4,28 @@ use bitcraps_api::table_not_found;
 use bitcraps_protocol::chain::{Operation, TableAction};
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::node::Node;
-use serde::de::DeserializeOwned;
 
 use super::{Answer, Context, Guest, Outcome, RequestError, Service, Timeout, parse};
+use crate::api::head::unused_key;
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
-use crate::api::warnings::{self};
 use crate::api::{
     CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, light,
 };
 
-/// Parses the body of a request that spends chips, and warns if an amount looks rounded or a value
-/// is ambiguous.
-pub(super) fn parse_spending<T: DeserializeOwned>(
-    body: &[u8],
-    context: &Context<'_>,
-) -> Result<T, RequestError> {
-    let _ = context;
-    parse(body)
-}
+/// The longest betting time that is more likely to be meant in seconds than for programs.
+const SHORT_WINDOW_MS: u64 = 90;
 
-/// Like [`parse_spending`], and also checks house rules.
-pub(super) fn parse_transaction(
-    body: &[u8],
-    context: &Context<'_>,
-) -> Result<TransactionRequest, RequestError> {
-    let request: TransactionRequest = parse_spending(body, context)?;
-    context.warn(warnings::of_operation(&request.operation));
+/// Parses the body of `POST /v1/transactions`, and checks house rules.
+pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, RequestError> {
+    let request: TransactionRequest = parse(body)?;
+    let OperationRequest::OpenTable { rules: Some(rules), .. } = &request.operation else {
+        return Ok(request);
+    };
+    if let ms @ 1..=SHORT_WINDOW_MS = rules.window_ms {
+        return Err(RequestError::invalid(format!(
+            "window_ms is in milliseconds: write {ms}000 for {ms} seconds, or 0 for no betting time"
+        )));
+    }
     Ok(request)
 }
 
@@ -123,10 +119,13 @@ impl Service {
         context: &Context<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
+        let key = context.keyed(None, &request);
         if request.chips == 0 {
+            if key.is_some() {
+                return Err(unused_key());
+            }
             return Ok(Answer::of(&self.inviter.invite(&self.handle, request).await?.0));
         }
-        let key = context.keyed(None, &request);
         let prepare = async {
             let (invitation, payment) = self.inviter.invite(&self.handle, request).await?;
             let operation = payment.expect("the ticket carries chips");

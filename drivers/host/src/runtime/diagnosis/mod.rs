@@ -28,7 +28,6 @@ pub(crate) use disk::DiskCalls;
 use recent::Recent;
 pub(crate) use recorder::Recorder;
 pub(crate) use stall::{SHORT_OF_CPU, STALL_CAUSES};
-pub(crate) use throttle::Throttle;
 pub(crate) use watchdog::Watchdog;
 
 /// The current findings and the recent diagnostics of one node.

@@ -36,6 +36,9 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
     let args::History { table, last, since, player, csv } = arguments;
     let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
     let since = since.map(|since| timeline(&session.client).block_ms(since));
+    // The API takes a time outside this range for one in another unit.
+    let (earliest, latest) = api::HISTORY_SINCE.into_inner();
+    let since = since.map(|ms| if ms < earliest { 0 } else { ms.min(latest) });
     // An export has everything, unless a range is given.
     let since = since.or((csv && last.is_none()).then_some(0));
     let player = match player {

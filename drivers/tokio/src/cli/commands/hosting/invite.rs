@@ -95,7 +95,7 @@ pub(crate) async fn renew(
     let mut renewal = GroupRenewal::default();
     renewal.buy_in = invite.chips;
     renewal.places = invite.players;
-    renewal.expires_in_seconds = invite.expires;
+    renewal.set_lifetime(invite.expires);
     renewal.needs_approval = approval(invite.approve, invite.no_approve);
     renewal.new_link = invite.new_link;
     renewal.table = invite.table;

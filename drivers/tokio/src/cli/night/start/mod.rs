@@ -345,7 +345,7 @@ fn named_terms(host: &Host) -> GroupRenewal {
     let mut renewal = GroupRenewal::default();
     renewal.buy_in = host.buy_in;
     renewal.places = host.players;
-    renewal.expires_in_seconds = host.expires;
+    renewal.set_lifetime(host.expires);
     renewal.needs_approval = invitation::approval(host.approve, host.no_approve);
     renewal.new_link = host.new_link;
     renewal
