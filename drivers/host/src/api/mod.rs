@@ -61,6 +61,7 @@ mod undecided;
 #[cfg(test)]
 #[path = "../../../../protocol/tests/golden/vectors.rs"]
 mod vectors;
+mod window;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, ApiResponse, Body, ErrorBody, Lines};
@@ -136,6 +137,7 @@ pub use stream::EventStream;
 pub use table_name::table_named;
 #[doc(hidden)]
 pub use timeline::Timeline;
+pub use window::{MIN_WINDOW_MS, check_window};
 
 pub use crate::observe::health::{CheckView, HealthView, Probe};
 pub use crate::runtime::{PAGE_BLOCKS, PAGE_BYTES};

@@ -9,11 +9,9 @@ use super::{Answer, Context, Guest, Outcome, RequestError, Service, Timeout, par
 use crate::api::head::unused_key;
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
 use crate::api::{
-    CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, light,
+    CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, check_window,
+    light,
 };
-
-/// The longest betting time that is more likely to be meant in seconds than for programs.
-const SHORT_WINDOW_MS: u64 = 90;
 
 /// Parses the body of `POST /v1/transactions`, and checks house rules.
 pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, RequestError> {
@@ -21,11 +19,7 @@ pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, Reque
     let OperationRequest::OpenTable { rules: Some(rules), .. } = &request.operation else {
         return Ok(request);
     };
-    if let ms @ 1..=SHORT_WINDOW_MS = rules.window_ms {
-        return Err(RequestError::invalid(format!(
-            "window_ms is in milliseconds: write {ms}000 for {ms} seconds, or 0 for no betting time"
-        )));
-    }
+    check_window(rules.window_ms)?;
     Ok(request)
 }
 

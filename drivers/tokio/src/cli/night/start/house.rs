@@ -1,5 +1,6 @@
 //! The house rules of a hosted game, which last until the host names others.
 
+use bitcraps_host::api::check_window;
 use bitcraps_host::data_dir::layout::NIGHT_RULES;
 use bitcraps_host::host_options::{self, HostOption};
 use bitcraps_protocol::craps::Rules;
@@ -8,6 +9,7 @@ use bitcraps_tokio::house::House;
 
 use super::plan::without_additions;
 use crate::cli::args::HouseOptions;
+use crate::cli::exit::Usage;
 use crate::cli::house_rules::{has_rules_file, house_rules, overridden};
 
 /// House rules, without the limits that follow from a night's bank or from a tournament.
@@ -24,7 +26,9 @@ impl HouseRules {
         if options.rules.is_none() {
             return Ok(None);
         }
-        Ok(Some(Self { rules: house_rules(options)?, is_exact: has_rules_file(options) }))
+        let rules = house_rules(options)?;
+        check_window(rules.window_ms).map_err(|error| Usage(error.message))?;
+        Ok(Some(Self { rules, is_exact: has_rules_file(options) }))
     }
 
     /// Returns the latest night's rules: those of its open `table`, or else the stored ones.

@@ -500,8 +500,12 @@ async fn prepare_table(
         wait_for_bets(client, table.id).await?;
     }
     // The bets that played out have changed the host's chips.
-    let Plan { rules, bank, .. } =
+    let Plan { mut rules, bank, .. } =
         plan(Funds { free: client.account(own).await?.balance, escrow })?;
+    // Rules stored by 0.8.0 can have a betting time that is too short for a new table.
+    if bitcraps_host::api::check_window(rules.window_ms).is_err() {
+        rules.window_ms = bitcraps_host::api::MIN_WINDOW_MS;
+    }
     let open =
         OperationRequest::OpenTable { name: name.into(), rules: Some(Box::new(rules)), bank };
     let table = execute(client, open).await?.context("the node did not report the new table")?;
