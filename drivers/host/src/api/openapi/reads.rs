@@ -17,6 +17,7 @@ pub(super) fn describe(api: &mut Description) -> Value {
     });
     let min_height = format!("Wait up to {} seconds for this block, or fail.", WAIT.as_secs());
     let fresh = "Include every write that was final before the request, or fail.";
+    let stale = "Accept the last known figures of a node that is cut off or behind.";
     for (_, methods) in api.paths.iter_mut().filter(|(path, _)| reads_chain(path)) {
         let json = methods.get_mut("get").unwrap();
         for name in headers.as_object().unwrap().keys() {
@@ -25,7 +26,8 @@ pub(super) fn describe(api: &mut Description) -> Value {
         }
         Operation { json, requests: &mut api.requests, responses: &mut api.responses }
             .parameter("query", "min_height", &min_height, number())
-            .parameter("query", "fresh", fresh, json!({ "type": "boolean" }));
+            .parameter("query", "fresh", fresh, json!({ "type": "boolean" }))
+            .parameter("query", "stale", stale, json!({ "type": "boolean" }));
     }
     headers
 }

@@ -45,6 +45,7 @@ impl Consistency {
 
     /// Reads the parameters that every read of the chain takes.
     pub(super) fn read(query: &mut Query<'_>) -> Result<Self, RequestError> {
+        query.flag("stale")?;
         Ok(Self { min_height: query.number("min_height")?, fresh: query.flag("fresh")? })
     }
 }
