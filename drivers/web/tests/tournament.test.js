@@ -33,13 +33,16 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   await closed.locator('#play[data-turn] #ways').waitFor();
   const freezer = await ben.context().newCDPSession(ben);
   await freezer.send('Debugger.enable');
-  await Promise.all([closed.close(), freezer.send('Debugger.pause')]);
   await stake(cleo, 'bold');
-  await go(cleo, 'roll');
-  await cleo.locator('#play[data-round="2"]').waitFor();
-  await cleo.locator('.seat[data-state="offline"]', { hasText: 'Ben' }).waitFor({ state: 'attached' });
-  await shoot(cleo, 'tournament-offline');
-  await playUntil([cleo], 1);
+  await Promise.all([closed.close(), freezer.send('Debugger.pause')]);
+  // Two of three are offline, so the table rests: before the first roll if the host notices both at once, or after it.
+  const resume = async () => {
+    await cleo.locator('#waits', { hasText: 'Over half of the players are offline.' }).waitFor();
+    await cleo.locator('.seat[data-state="offline"]', { hasText: 'Ben' }).waitFor({ state: 'attached' });
+    await shoot(cleo, 'tournament-offline');
+    await night.command('game', 'resume');
+  };
+  await Promise.all([resume(), playUntil([cleo], 1)]);
 
   await freezer.send('Debugger.disable');
   const maya = await closed.context().newPage();
