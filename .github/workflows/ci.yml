@@ -26,18 +26,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, macos-15]
+        os: [ubuntu-26.04, macos-26]
     runs-on: ${{ matrix.os }}
     # The suite has never run on macOS, so a failure there does not hold up a release.
-    continue-on-error: ${{ matrix.os == 'macos-15' }}
+    continue-on-error: ${{ matrix.os == 'macos-26' }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # .ci/semver reads the last release from the history.
           fetch-depth: 0
       - run: rustup toolchain install && rustup target add wasm32-unknown-unknown
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: |
             ~/.cargo/registry
@@ -46,7 +46,7 @@ jobs:
             ~/.cache/bitcraps/target/checks
             ~/.cache/bitcraps/target/tools/bin
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml', '.ci/run') }}
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - if: runner.os == 'Linux'
@@ -82,16 +82,16 @@ jobs:
             ' needs an S3 server'
 
   minimum-rust-version:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install
       - run: .ci/minimum-rust
 
   advisories:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install
       - run: cargo install --locked --debug --version 0.22.3 cargo-deny
       - run: cargo deny check advisories
@@ -101,11 +101,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
+        os: [ubuntu-26.04, ubuntu-26.04-arm, macos-26, macos-26-intel, windows-2025]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install
       - run: .ci/dist target/packages
       - run: .ci/smoke target/packages
@@ -114,7 +114,7 @@ jobs:
         run: |
           docker run --rm --volume "$PWD/target/packages:/packages:ro" almalinux:8 \
             sh -c 'tar -xzf /packages/*.tar.gz -C /opt --strip-components 1 && /opt/bin/bitcraps dev --rolls 5'
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.os }}
           path: target/packages
@@ -122,10 +122,10 @@ jobs:
 
   images:
     if: github.event_name != 'pull_request'
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
       - run: docker run --rm bitcraps dev --rolls 5
       - run: docker build -f sim/deploy/Dockerfile -t bitcraps-sim .
@@ -133,9 +133,9 @@ jobs:
 
   site:
     if: github.event_name != 'pull_request'
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       # Between releases, the committed modules may be quick builds, or older than the core.
       - if: startsWith(github.ref, 'refs/tags/v')
         run: |
@@ -152,7 +152,7 @@ jobs:
           mkdir target/packages && cd target/packages
           python3 -m zipfile --create "$name.zip" "../$name"
           sha256sum "$name.zip" >"$name.zip.sha256"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: site
           path: target/packages
@@ -162,11 +162,11 @@ jobs:
   draft-release:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: [test, minimum-rust-version, advisories, packages, images, site]
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       # The pattern matches only if the tag names the version of the binaries.

@@ -18,7 +18,7 @@ concurrency:
 
 jobs:
   fuzz:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 120
     steps:
       - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
@@ -40,3 +40,6 @@ jobs:
           # Divided evenly among the targets, and includes loading.
           fuzz-seconds: 1500
           parallel-fuzzing: true
+        env:
+          # Without it, hangs are discarded. The tag v1 has no input for it.
+          REPORT_TIMEOUTS: true

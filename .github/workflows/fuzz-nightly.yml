@@ -25,7 +25,7 @@ concurrency:
 
 jobs:
   fuzz:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 180
     steps:
       - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
@@ -47,3 +47,6 @@ jobs:
           mode: ${{ github.event.schedule == '23 5 * * *' && 'prune' || inputs.mode || 'batch' }}
           fuzz-seconds: 3600
           parallel-fuzzing: true
+        env:
+          # Without it, hangs are discarded. The tag v1 has no input for it.
+          REPORT_TIMEOUTS: true

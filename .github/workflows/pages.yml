@@ -16,7 +16,7 @@ concurrency:
 jobs:
   publish:
     if: vars.PUBLISH_SITE == 'true'
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions:
       contents: read
       pages: write
@@ -25,7 +25,7 @@ jobs:
       name: github-pages
       url: ${{ steps.deployment.outputs.page_url }}sandbox.html
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Install mdBook, without which the site's manual is plain text
         run: rustup toolchain install && .ci/book target/manual && echo "$HOME/.cache/bitcraps/target/tools/bin" >>"$GITHUB_PATH"
       - run: python3 drivers/sandbox/site target/site --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"

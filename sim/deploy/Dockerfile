@@ -1,5 +1,6 @@
 # The simulator alone, for a non-root user on a read-only root. Build it from the project's root:
 #   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
+# The compiler is that of rust-toolchain.toml.
 FROM rust:1.100.1-slim-trixie AS build
 # The image's own toolchain, without the components that rust-toolchain.toml asks for.
 ENV RUSTUP_TOOLCHAIN=1.100.1

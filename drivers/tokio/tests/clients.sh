@@ -16,6 +16,7 @@ source "$here/api-node.sh"
 python3 -m venv "${tools:=$work/tools}/venv"
 export PATH=$tools/venv/bin:$tools/node_modules/.bin:$PATH
 pip install --quiet --disable-pip-version-check --requirement "$here/clients/requirements.txt"
+# TypeScript stays at 5, which openapi-typescript needs.
 cp "$here"/clients/package{,-lock}.json "$tools"
 (cd "$tools" && npm ci --silent --no-audit --no-fund)
 

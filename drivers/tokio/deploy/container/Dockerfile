@@ -1,5 +1,6 @@
 # The node, run as an unprivileged user on a read-only file system. Build from the repository root:
 #   docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
+# The compiler is that of rust-toolchain.toml.
 FROM rust:1.100.1-slim-trixie AS build
 # Use the image's toolchain, so that rustup does not fetch the components in rust-toolchain.toml.
 ENV RUSTUP_TOOLCHAIN=1.100.1
