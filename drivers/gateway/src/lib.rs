@@ -6,6 +6,7 @@ mod access;
 mod proxy;
 mod serve;
 mod tls;
+mod urls;
 
 use std::io;
 use std::net::SocketAddr;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::config::AddressRange;
+use bitcraps_host::gateway::Gateway as GatewayAddress;
 use bitcraps_host::net::tcp::listen;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -45,6 +47,10 @@ pub struct Config {
     /// The source of certificates. Without it, the gateway serves plain HTTP for a reverse proxy,
     /// and has no address discovery.
     pub acme: Option<Acme>,
+    /// The addresses at which nodes reach the gateway through a reverse proxy or a forwarded port.
+    /// A node signs the address that it has dialled, and is refused if the gateway does not know
+    /// it. The gateway always knows [`Acme::domain`] and, on plain HTTP, its port on loopback.
+    pub urls: Vec<GatewayAddress>,
     /// The reverse proxies whose `X-Forwarded-For` is believed on plain HTTP; this machine if
     /// empty. There, [`Limits::clients_per_address`] applies only to the addresses that they report.
     pub trusted_proxies: Vec<AddressRange>,
@@ -62,6 +68,7 @@ impl Config {
         Self {
             listen,
             acme: None,
+            urls: Vec::new(),
             trusted_proxies: Vec::new(),
             token: None,
             page: None,
@@ -142,6 +149,9 @@ pub enum StartError {
     /// [`Acme::roots`] is not usable.
     #[error("the ACME root certificates are not usable: {0}")]
     Roots(String),
+    /// [`Acme::domain`] or one of [`Config::urls`] has an invalid host.
+    #[error("{0} is not a valid URL; check the gateway's name")]
+    Url(String),
 }
 
 fn advice(error: &io::Error) -> &'static str {
@@ -164,10 +174,11 @@ pub struct Gateway {
 impl Gateway {
     /// Starts to listen, and orders a certificate in the background if there is none.
     pub async fn start(config: Config) -> Result<Self, StartError> {
-        let Config { listen: requested, acme, trusted_proxies, token, page, limits } = config;
+        let Config { listen: requested, acme, urls, trusted_proxies, token, page, limits } = config;
         let failed = |source| StartError::Listen { address: requested, source };
         let listener = listen(requested).and_then(TcpListener::from_std).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
+        let urls = urls::all(address, acme.as_ref(), &urls)?;
 
         let mut tasks = JoinSet::new();
         let (issued, has_certificate) = watch::channel(acme.is_none());
@@ -180,14 +191,14 @@ impl Gateway {
         let admission = Arc::new(Admission::new(token, &limits));
         let mut rate = ClientRateLimit::new(limits.bytes_per_second);
         rate.max_burst_bytes = Some(limits.bytes_per_second);
-        let relay = RelayService::new(
-            Default::default(),
-            hyper::HeaderMap::new(),
-            Some(rate),
-            KeyCache::new(limits.clients),
-            admission.clone(),
-            Arc::default(),
-        );
+        // Version 2 stays available for pages, whose keys are used only once.
+        let relay = RelayService::builder()
+            .relay_urls(urls)
+            .client_rx_ratelimit(rate)
+            .key_cache(KeyCache::new(limits.clients))
+            .access(admission.clone())
+            .build()
+            .expect("the relay has its URLs");
         let proxies = Proxies::new(trusted_proxies);
         let site = Site { tls, proxies, relay, admission, page, timeout: limits.handshake_timeout };
         tasks.spawn(serve::accept(listener, Arc::new(site)));

@@ -7,7 +7,7 @@ use bitcraps_host::api::GatewayProblem;
 use bitcraps_host::gateway::Gateway;
 use bitcraps_host::user_file;
 use iroh::dns::DnsResolver;
-use iroh::{RelayUrl, SecretKey};
+use iroh::{RelayProtocolVersion, RelayUrl, SecretKey};
 use iroh_relay::client::ClientBuilder;
 use iroh_relay::tls::{CaTlsConfig, default_provider};
 use rustls::pki_types::CertificateDer;
@@ -16,7 +16,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::time::timeout;
 use url::Url;
 
-use crate::problem::{bad_name, diagnose, no_connection, unresolved};
+use crate::problem::{bad_name, diagnose, is_public, no_connection, unresolved};
 use crate::proxy::Proxy;
 use crate::resolver::SystemResolver;
 
@@ -81,8 +81,9 @@ impl Client {
         // iroh waits only 3 s for a name, so this fills the cache first.
         let resolved = self.resolver.resolve_host(proxy.unwrap_or(&url), false, RESOLVE_TIMEOUT);
         resolved.await.map_err(|_| unresolved(proxy))?;
-        let mut builder =
-            ClientBuilder::new(url, key, self.resolver.clone()).tls_client_config(self.tls.clone());
+        let mut builder = ClientBuilder::new(url, key, self.resolver.clone())
+            .tls_client_config(self.tls.clone())
+            .min_protocol_version(min_protocol_version(gateway));
         if let Some(token) = gateway.token() {
             builder = builder.auth_token(token);
         }
@@ -116,6 +117,15 @@ pub fn relay_url(gateway: &Gateway) -> Result<RelayUrl, GatewayProblem> {
     gateway.url().parse().map_err(|_| bad_name("its name is not valid"))
 }
 
+/// Returns the oldest relay protocol that a node accepts from `gateway`. Before version 3, a
+/// signature does not name the relay, which could use it to log in at the node's other gateways.
+///
+/// iroh's makers promise their relays only for a major version of iroh, and version 3 came with a
+/// minor one. To log in at another gateway, they would also need its token.
+pub(crate) fn min_protocol_version(gateway: &Gateway) -> RelayProtocolVersion {
+    if is_public(gateway) { RelayProtocolVersion::V2 } else { RelayProtocolVersion::V3 }
+}
+
 fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = user_file::read_text(path, user_file::TEXT_BYTES);
     let text = text.map_err(|error| error.cause.to_string())?;
@@ -124,5 +134,19 @@ fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     match RootCertStore::empty().add_parsable_certificates(roots.iter().cloned()) {
         (0, _) => Err("the file has no valid certificate".into()),
         _ => Ok(roots),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_relays_of_irohs_makers_may_use_version_2() {
+        let version = |name: &str| min_protocol_version(&name.parse().unwrap());
+        assert_eq!(version(iroh::defaults::prod::EU_RELAY_HOSTNAME), RelayProtocolVersion::V2);
+        for name in ["a.test", "http://127.0.0.1:80", "notiroh.link", "a.iroh.link.a.test"] {
+            assert_eq!(version(name), RelayProtocolVersion::V3, "{name}");
+        }
     }
 }

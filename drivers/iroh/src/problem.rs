@@ -20,6 +20,9 @@ const MAX_REFUSED_DELAY: Duration = Duration::from_secs(60);
 const PUBLIC_RELAY_ADVICE: &str = "iroh's public relays are rate-limited and may refuse old \
     versions: update bitcraps, or set --via to a gateway of your own";
 
+const UPGRADE_ADVICE: &str = "ask its operator to upgrade it; a relay other than bitcraps needs \
+    iroh-relay 1.6 or later, with `relay_urls`";
+
 /// Explains `error`. `proxy` is the one that the connection used.
 pub(crate) fn diagnose(
     error: &ConnectError,
@@ -33,12 +36,18 @@ pub(crate) fn diagnose(
             source: handshake::Error::ServerDeniedAuth { reason, .. },
             ..
         } => denial(reason, gateway),
+        ConnectError::NoCommonProtocolVersion { .. } => GatewayProblem::new(
+            "protocol",
+            "it does not offer version 3 of the relay protocol".into(),
+            advice(gateway, UPGRADE_ADVICE),
+        ),
         _ => GatewayProblem::new(
             "protocol",
             format!("it does not answer as a gateway ({})", clean(&error.to_string(), gateway)),
             advice(
                 gateway,
-                "check the address, and that any proxy in front of the gateway passes WebSockets",
+                "check the address, that the gateway is up to date, and that any proxy in front \
+                 of it passes WebSockets",
             ),
         ),
     }
@@ -98,6 +107,17 @@ fn denial(reason: &str, gateway: &Gateway) -> GatewayProblem {
         let next = "try again; this machine's connection is slow, or the gateway is overloaded";
         return GatewayProblem::new("connection", shown, next);
     }
+    if reason.contains("signature invalid") {
+        let url = gateway.url();
+        let next = match is_public(gateway) {
+            true => PUBLIC_RELAY_ADVICE.into(),
+            false => {
+                format!("use the address that it prints, or ask its operator to add --url {url}")
+            }
+        };
+        let reason = format!("it does not know this address as its own ({shown})");
+        return GatewayProblem::new("access", reason, &next);
+    }
     let next = if reason.contains("token") {
         "ask its operator for the current token, and set --via 'GATEWAY?token=TOKEN'"
     } else {
@@ -150,7 +170,7 @@ pub(crate) fn retry_delay(
     if is_refusal { (2 * previous).min(MAX_REFUSED_DELAY).max(usual) } else { usual }
 }
 
-fn is_public(gateway: &Gateway) -> bool {
+pub(crate) fn is_public(gateway: &Gateway) -> bool {
     !gateway.serves_page()
 }
 

@@ -13,7 +13,7 @@ use iroh::{
 };
 use tokio::runtime::Handle as Runtime;
 
-use crate::client::{Client, relay_url};
+use crate::client::{Client, min_protocol_version, relay_url};
 
 const ALPN: &[u8] = b"bitcraps/link/1";
 
@@ -63,6 +63,7 @@ impl Socket {
             .clear_address_lookup()
             .portmapper_config(PortmapperConfig::Disabled)
             .relay_mode(RelayMode::Custom(relay.into()))
+            .min_relay_protocol_version(min_protocol_version(gateway))
             .dns_resolver(client.resolver.clone())
             .ca_tls_config(client.roots.clone())
             .net_report_config(report)

@@ -5,11 +5,11 @@
 #[path = "../../../protocol/tests/golden/vectors.rs"]
 mod vectors;
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::num::NonZeroU32;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use bitcraps_host::Links;
@@ -22,7 +22,8 @@ use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
 use iroh::defaults::prod::{EU_RELAY_HOSTNAME, NA_EAST_RELAY_HOSTNAME};
 use iroh_relay::server::{
-    Access, AccessControl, ClientRateLimit, ClientRequest, RelayConfig, Server, ServerConfig,
+    Access, AccessControl, ClientRateLimit, ClientRequest, RelayConfig, RelayUrls, Server,
+    ServerConfig,
 };
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
@@ -67,7 +68,10 @@ impl Relay {
 
     async fn with(configure: impl FnOnce(&mut RelayConfig)) -> Self {
         let is_open = Arc::new(AtomicBool::new(true));
-        let mut relay = RelayConfig::new((Ipv4Addr::LOCALHOST, 0));
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let mut relay = RelayConfig::from_http_listener(listener).unwrap();
+        relay.relay_urls = urls(&url);
         relay.access = Arc::new(Admission(is_open.clone()));
         configure(&mut relay);
         let mut config = ServerConfig::default();
@@ -79,6 +83,10 @@ impl Relay {
     fn gateway(&self, token: &str) -> Gateway {
         format!("http://{}?token={token}", self.at).parse().unwrap()
     }
+}
+
+fn urls(url: &str) -> Option<RelayUrls> {
+    Some(RelayUrls::new([url.parse().unwrap()]).unwrap())
 }
 
 struct Node {
@@ -175,6 +183,42 @@ async fn advice_follows_the_reason_of_a_refusal() {
         assert_eq!(problem.kind, kind);
         assert!(problem.reason.contains(reason) && problem.next.contains(advice), "{problem:?}");
     }
+}
+
+/// Counts the clients that have proved their key.
+#[derive(Debug, Default)]
+struct Logins(AtomicUsize);
+
+impl AccessControl for Logins {
+    async fn on_connect(&self, _: &ClientRequest) -> Access {
+        self.0.fetch_add(1, Relaxed);
+        Access::Allow
+    }
+}
+
+#[tokio::test]
+async fn a_node_signs_nothing_for_a_relay_without_version_3() {
+    let logins = Arc::new(Logins::default());
+    let old = Relay::with(|relay| (relay.relay_urls, relay.access) = (None, logins.clone())).await;
+    let current = Relay::start().await;
+    let gateways = [old.gateway("right"), current.gateway("right")];
+    let node = Node::with_pages(1, &gateways, Some(Limits::default())).await;
+    let problem = until(|| {
+        let [old, current] = node.links.gateways().views().try_into().unwrap();
+        assert!(!old.connected);
+        if current.connected { old.problem } else { None }
+    })
+    .await;
+    assert_eq!(problem.reason, "it does not offer version 3 of the relay protocol");
+    assert!(problem.next.contains("upgrade"), "{problem:?}");
+    assert_eq!(logins.0.load(Relaxed), 0);
+}
+
+#[tokio::test]
+async fn a_gateway_that_does_not_know_its_address_is_told_which_to_add() {
+    let relay = Relay::with(|relay| relay.relay_urls = urls("https://other.test")).await;
+    let problem = Client::new(None).unwrap().check(&relay.gateway("right")).await.unwrap_err();
+    assert!(problem.next.ends_with(&format!("add --url http://{}/", relay.at)), "{problem:?}");
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ mod proxies;
 #[path = "../../../host/tests/shared/skip.rs"]
 mod skip;
 
-use std::net::SocketAddr;
+use std::fmt::Display;
 use std::time::Duration;
 
 use bitcraps_gateway::{Config, Gateway};
@@ -19,6 +19,7 @@ use futures_util::{SinkExt as _, StreamExt as _};
 use iroh::dns::DnsResolver;
 use iroh::{RelayUrl, SecretKey};
 use iroh_relay::client::{Client, ClientBuilder};
+use iroh_relay::http::ProtocolVersion;
 use iroh_relay::protos::relay::{ClientToRelayMsg, RelayToClientMsg};
 use iroh_relay::tls::{CaTlsConfig, default_provider};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -51,11 +52,13 @@ async fn connect(gateway: &Gateway, number: u8, token: &str) -> Result<Client, S
     connect_to(gateway.local_addr(), number, token).await
 }
 
-async fn connect_to(address: SocketAddr, number: u8, token: &str) -> Result<Client, String> {
+/// Connects as a node does, with version 3 of the relay protocol.
+async fn connect_to(address: impl Display, number: u8, token: &str) -> Result<Client, String> {
     let url: RelayUrl = format!("http://{address}").parse().unwrap();
     let resolver = DnsResolver::builder().disable_fallback().build();
     let tls = CaTlsConfig::embedded().client_config(default_provider()).unwrap();
     let client = ClientBuilder::new(url, key(number), resolver).tls_client_config(tls);
+    let client = client.min_protocol_version(ProtocolVersion::V3);
     client.auth_token(token).connect().await.map_err(|error| format!("{error:#}"))
 }
 
@@ -90,6 +93,14 @@ async fn a_wrong_token_is_refused_with_the_reason() {
     for token in ["x", "secre", "secrets"] {
         let refusal = connect(&gateway, 1, token).await.err().unwrap();
         assert!(refusal.contains("access token is wrong"), "{refusal}");
+    }
+}
+
+#[tokio::test]
+async fn a_gateway_on_all_addresses_knows_its_names_on_loopback() {
+    let gateway = start(|config| config.listen = ([0, 0, 0, 0], 0).into()).await;
+    for host in ["127.0.0.1", "localhost"] {
+        connect_to(format!("{host}:{}", gateway.local_addr().port()), 1, "secret").await.unwrap();
     }
 }
 

@@ -1,27 +1,50 @@
-//! The limit per address behind a reverse proxy.
+//! A gateway behind a reverse proxy: its address, and the limit per client address.
 
-use std::net::SocketAddr;
-
-use bitcraps_gateway::Gateway;
+use bitcraps_gateway::{Config, Gateway};
 use iroh_relay::client::Client;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::{connect_to, start};
+use crate::connect_to;
 
-/// Connects through a reverse proxy that adds the lines `headers`.
-async fn connect(gateway: &Gateway, number: u8, headers: &'static str) -> Result<Client, String> {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let proxy: SocketAddr = listener.local_addr().unwrap();
-    let mut server = TcpStream::connect(gateway.local_addr()).await.unwrap();
-    tokio::spawn(async move {
-        let mut client = BufReader::new(listener.accept().await?.0);
-        let mut head = String::new();
-        client.read_line(&mut head).await?;
-        server.write_all((head + headers).as_bytes()).await?;
-        copy_bidirectional(&mut client, &mut server).await
+/// A gateway, and the port of its reverse proxy.
+struct Proxied {
+    gateway: Gateway,
+    proxy: TcpListener,
+}
+
+async fn start(configure: impl FnOnce(&mut Config)) -> Proxied {
+    let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", proxy.local_addr().unwrap());
+    let gateway = crate::start(|config| {
+        config.urls = vec![url.parse().unwrap()];
+        configure(config);
     });
-    connect_to(proxy, number, "secret").await
+    Proxied { gateway: gateway.await, proxy }
+}
+
+/// Connects through the reverse proxy, which adds the lines `headers`.
+async fn connect(proxied: &Proxied, number: u8, headers: &'static str) -> Result<Client, String> {
+    let forward = async {
+        let mut client = BufReader::new(proxied.proxy.accept().await.unwrap().0);
+        let mut server = TcpStream::connect(proxied.gateway.local_addr()).await.unwrap();
+        tokio::spawn(async move {
+            let mut head = String::new();
+            client.read_line(&mut head).await?;
+            server.write_all((head + headers).as_bytes()).await?;
+            copy_bidirectional(&mut client, &mut server).await
+        });
+    };
+    tokio::join!(connect_to(proxied.proxy.local_addr().unwrap(), number, "secret"), forward).0
+}
+
+/// To the gateway, an unknown proxy looks like another relay that passes its challenge on.
+#[tokio::test]
+async fn a_signature_for_another_address_is_refused() {
+    connect(&start(|_| {}).await, 1, "").await.unwrap();
+    let unknown = start(|config| config.urls.clear()).await;
+    let refusal = connect(&unknown, 1, "").await.err().unwrap();
+    assert!(refusal.contains("signature invalid"), "{refusal}");
 }
 
 #[tokio::test]

@@ -28,8 +28,10 @@ fn the_stored_token_is_the_one_in_force() {
     let home = directory.path();
     let serve = ["gateway", "--plain-http", "127.0.0.1:0"];
     let run = |flags: &[&str]| blocking::run(home, &[&serve, flags].concat());
-    let first = run(&["--show-address"]);
-    assert!(text(&first.stderr).contains("had no access token"), "{first:?}");
+    let missing = run(&["--show-address"]);
+    assert!(text(&missing.stderr).contains("has no access token"), "{missing:?}");
+    assert!(missing.status.code() == Some(2) && !home.join("gateway").exists());
+    let first = run(&["--show-address", "--new-token"]);
     let is_unchanged = || {
         let shown = run(&["--show-address"]);
         (text(&shown.stderr), shown.stdout) == (String::new(), first.stdout.clone())
@@ -51,6 +53,18 @@ fn the_stored_token_is_the_one_in_force() {
     let replace = [&serve[..], &["--new-token"]].concat();
     let _running = Process::spawn_ready(&mut blocking::command(home, &replace));
     assert!(!is_unchanged());
+}
+
+#[test]
+fn the_first_url_is_the_address_for_via() {
+    let directory = tempfile::tempdir().unwrap();
+    let show = |flags: &[&str]| {
+        let command = ["gateway", "a.test", "--plain-http", "127.0.0.1:0", "--no-token"];
+        let words = [&command[..], &["--show-address"], flags].concat();
+        text(&blocking::run(directory.path(), &words).stdout)
+    };
+    assert_eq!(show(&[]), "https://a.test\n");
+    assert_eq!(show(&["--url", "a.test:8443", "--url", "b.test"]), "https://a.test:8443\n");
 }
 
 /// Starts a CONNECT proxy for the user `ann`, behind which `gateway` serves HTTPS as [`NAME`]. Writes
@@ -94,7 +108,9 @@ async fn a_node_reaches_its_gateway_through_the_proxy_and_doctor_names_the_proxy
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     let roots = directory.path().join("roots.pem");
-    let gateway = Gateway::start(Config::new("127.0.0.1:0".parse().unwrap())).await.unwrap();
+    let mut config = Config::new("127.0.0.1:0".parse().unwrap());
+    config.urls = vec![NAME.parse().unwrap()];
+    let gateway = Gateway::start(config).await.unwrap();
     let proxy = start_proxy(gateway.local_addr(), &roots).await;
     let behind = |proxy: &str, via: &str, arguments: &[&str]| {
         let mut command = command(&home, arguments);

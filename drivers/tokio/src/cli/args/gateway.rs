@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use bitcraps_host::config::AddressRange;
+use bitcraps_host::gateway::Gateway as Address;
 use clap::Args;
 
 /// Appended to the help of `gateway`.
@@ -36,6 +37,10 @@ pub(crate) struct Gateway {
     #[arg(long, value_name = "ADDRESS")]
     #[arg(conflicts_with_all = ["listen", "email", "acme_directory", "acme_roots"])]
     pub(crate) plain_http: Option<SocketAddr>,
+    /// An address at which nodes reach this gateway, besides DOMAIN, such as a reverse proxy on
+    /// another port; may be repeated, and the first is the one for `--via`
+    #[arg(long, value_name = "URL", value_parser = url)]
+    pub(crate) url: Vec<Address>,
     /// The reverse proxies whose X-Forwarded-For header is believed, comma-separated, each an IP
     /// address or a range such as 10.0.0.0/8 [default: this machine]
     #[arg(long, value_name = "RANGE", value_delimiter = ',', requires = "plain_http")]
@@ -91,9 +96,27 @@ fn domain(text: &str) -> Result<String, String> {
     }
 }
 
+fn url(text: &str) -> Result<Address, String> {
+    match text.parse::<Address>() {
+        Ok(address) if address.token().is_some() => Err("leave out the token".into()),
+        Ok(address) => Ok(address),
+        Err(error) => Err(format!("it {error}")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::domain;
+    use super::{domain, url};
+
+    #[test]
+    fn a_url_has_no_path_or_token() {
+        for text in ["craps.example:8443", "https://203.0.113.1/", "https://[2001:db8::1]:8443"] {
+            assert!(url(text).is_ok(), "{text}");
+        }
+        for text in ["craps.example/relay", "craps.example?token=a", "http://craps.example"] {
+            assert!(url(text).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn a_domain_may_be_pasted_as_a_url() {

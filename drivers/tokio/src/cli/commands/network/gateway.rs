@@ -44,12 +44,17 @@ pub(crate) async fn run(
     let directory = data_dir.join(DIRECTORY);
     let token = match arguments.no_token {
         true => None,
+        false if arguments.show_address && !arguments.new_token => Some(Token::stored(&directory)?),
         false => Some(Token::open(&directory, arguments.new_token)?),
     };
     let listen = arguments.plain_http.or(arguments.listen).unwrap_or_else(all_addresses);
+    let mut urls = arguments.url.clone();
+    if let Some(domain) = &arguments.domain {
+        urls.push(domain.parse().map_err(|error| Usage(format!("{domain} {error}")))?);
+    }
     let address = |listen: SocketAddr| {
-        let origin = match &arguments.domain {
-            Some(domain) => format!("https://{domain}"),
+        let origin = match urls.first() {
+            Some(url) => url.url().trim_end_matches('/').to_owned(),
             None => format!("http://{listen}"),
         };
         match &token {
@@ -58,22 +63,14 @@ pub(crate) async fn run(
         }
     };
     if arguments.show_address {
-        if let Some(token) = &token {
-            token.commit()?;
-            if token.is_first {
-                aside(&format!(
-                    "note: {} had no access token, so this one is new. For the address of an \
-                     existing gateway, use its --data-dir",
-                    directory.display()
-                ));
-            }
-        }
+        token.iter().try_for_each(Token::commit)?;
         let via = address(listen);
         return output.answer(&Address { via: via.clone() }, || via);
     }
 
     let mut config = Config::new(listen);
     config.acme = acme(&arguments, &directory)?;
+    config.urls.clone_from(&urls);
     config.token = token.as_ref().map(|token| token.value.clone());
     config.trusted_proxies.clone_from(&arguments.trusted_proxies);
     config.page = Some(page_response);

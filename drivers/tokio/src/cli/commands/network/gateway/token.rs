@@ -19,8 +19,6 @@ const TOKEN_BYTES: usize = 10;
 
 pub(super) struct Token {
     pub(super) value: String,
-    /// Whether the directory had no token.
-    pub(super) is_first: bool,
     is_stored: bool,
     path: PathBuf,
     /// `None` in a read-only directory, where the token cannot be replaced.
@@ -35,7 +33,6 @@ impl Token {
         let path = directory.join("token");
         let locked = lock(directory).with_context(|| format!("cannot lock {shown}"));
         let (lock, is_in_use) = locked?;
-        let is_first = !path.exists();
         let stored = if replace { None } else { read(&path)? };
         if stored.is_none() && is_in_use {
             return Err(Usage(format!(
@@ -45,7 +42,24 @@ impl Token {
             .into());
         }
         let is_stored = stored.is_some();
-        Ok(Self { value: stored.map_or_else(generate, Ok)?, is_first, is_stored, path, lock })
+        Ok(Self { value: stored.map_or_else(generate, Ok)?, is_stored, path, lock })
+    }
+
+    /// Reads the token in `directory`, and fails if there is none.
+    pub(super) fn stored(directory: &Path) -> anyhow::Result<Self> {
+        // Opening waits for a gateway that is starting, but would create the directory.
+        if directory.exists() {
+            let token = Self::open(directory, false)?;
+            if token.is_stored {
+                return Ok(token);
+            }
+        }
+        let text = format!(
+            "{} has no access token. Use the --data-dir of your gateway, or add --new-token for \
+             one that has never run",
+            directory.display()
+        );
+        Err(Usage(text).into())
     }
 
     /// Stores a new token, and prevents its replacement until `self` is dropped.
