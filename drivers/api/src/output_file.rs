@@ -19,17 +19,26 @@ const START_BYTES: u64 = 4096;
 /// Copies the file at `path`, unless it is empty or `is_same_kind` accepts its start. Returns the
 /// warning that names the copy. Links are followed, and pipes and devices are not opened.
 ///
-/// The copy is beside the file, or else in the temporary directory. If there can be none, the warning
-/// says so: scripts that overwrite such a file must keep working.
-pub fn preserve(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) -> Option<String> {
-    keep_copy(path, is_same_kind).transpose().map(|kept| warning(path, kept))
-}
-
-/// Like [`preserve`], for an output that is a new file. It renames a file that cannot be copied, such
-/// as another user's.
-pub fn preserve_or_rename(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) -> Option<String> {
-    let kept = keep_copy(path, is_same_kind).transpose()?;
-    Some(warning(path, kept.or_else(|error| set_aside(path).map_err(|_| error))))
+/// # Errors
+///
+/// If the file cannot be read, or no copy can be made beside it. The output must then not be written.
+pub fn preserve(
+    path: &Path,
+    is_same_kind: impl FnOnce(&[u8]) -> bool,
+) -> io::Result<Option<String>> {
+    let shown = |path: &Path| line(&path.to_string_lossy());
+    let copy = keep_copy(path, is_same_kind).map_err(|error| {
+        let text = format!(
+            "{} already exists, and cannot be copied first ({error}); choose another name, or \
+             remove the file",
+            shown(path)
+        );
+        io::Error::new(error.kind(), text)
+    })?;
+    Ok(copy.map(|copy| {
+        let (path, copy) = (shown(path), shown(&copy));
+        format!("the output replaces {path}, which had other content; a copy is in {copy}")
+    }))
 }
 
 /// Returns whether the `start` of a file begins with the first of `marks`, and has all the others.
@@ -37,14 +46,6 @@ pub fn has_marks(start: &[u8], marks: &[&str]) -> bool {
     let text = String::from_utf8_lossy(start);
     marks.first().is_some_and(|first| text.starts_with(first))
         && marks.iter().all(|mark| text.contains(mark))
-}
-
-fn warning(path: &Path, kept: io::Result<PathBuf>) -> String {
-    let outcome = match kept {
-        Ok(copy) => format!("had other content; a copy is in {}", line(&copy.to_string_lossy())),
-        Err(error) => format!("cannot be copied first ({error})"),
-    };
-    format!("the output replaces {}, which {outcome}", line(&path.to_string_lossy()))
 }
 
 /// Returns the path of the copy, if the file needs one.
@@ -58,26 +59,13 @@ fn keep_copy(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) -> io::Resul
     if is_same_kind(&start) {
         return Ok(None);
     }
-    let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.into()) };
-    let copy = real.and_then(|real| copy_as(path, &real)).or_else(|error| {
-        copy_as(path, &std::env::temp_dir().join("bitcraps-replaced")).map_err(|_| error)
-    });
-    copy.map(Some)
+    let real = if path.is_symlink() { path.canonicalize()? } else { path.into() };
+    copy_beside(&real).map(Some)
 }
 
-/// Renames a file to the name that its copy would have.
-fn set_aside(path: &Path) -> io::Result<PathBuf> {
-    let (_, kept) = create_unused(path)?;
-    if let Err(error) = fs::rename(path, &kept) {
-        let _ = fs::remove_file(&kept);
-        return Err(error);
-    }
-    Ok(kept)
-}
-
-/// Durably copies `source` to the first free name that extends `stem`.
-fn copy_as(source: &Path, stem: &Path) -> io::Result<PathBuf> {
-    let (mut file, path) = create_unused(stem)?;
+/// Durably copies `source` to the first free name that extends its own.
+fn copy_beside(source: &Path) -> io::Result<PathBuf> {
+    let (mut file, path) = create_unused(source)?;
     let copied = File::open(source).and_then(|mut source| io::copy(&mut source, &mut file));
     let copied = copied.and_then(|_| file.sync_all());
     drop(file);

@@ -48,7 +48,7 @@ pub(super) fn twins(
         if code == 0 {
             code = violation.check.exit_code();
             if let (Some(path), Some(failure)) = (&keep, FailedRun::of(&outcome)) {
-                files::prepare(path, files::Kind::SavedRun);
+                files::prepare(path, files::Kind::SavedRun)?;
                 failure.write(path).with_context(|| format!("writing {}", path.display()))?;
             }
         }

@@ -86,7 +86,7 @@ fn case(trial: &Trial, shrink: bool) -> Case {
 fn print_trial(trial: &Trial, shrink: bool, keep: Option<&Path>, json: bool) -> anyhow::Result<()> {
     if let (Some(keep), Some(caught)) = (keep, &trial.caught) {
         let path = keep.join(format!("canary-{}.sim", trial.name));
-        caught.failure.write(files::prepare(&path, files::Kind::SavedRun))?;
+        caught.failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;
     }
     let versioned = Json { trial, version: bitcraps_sim::VERSION };
     print_line(&if json { serde_json::to_string(&versioned)? } else { line(trial, shrink) })

@@ -79,15 +79,15 @@ pub(super) fn check_directory(directory: Option<&Path>) -> anyhow::Result<()> {
 }
 
 /// Returns `path` for writing. If it has a file of another `kind`, keeps a copy and warns.
-pub(super) fn prepare(path: &Path, kind: Kind) -> &Path {
-    if let Some(warning) = output_file::preserve(path, |start| kind.matches(start)) {
+pub(super) fn prepare(path: &Path, kind: Kind) -> anyhow::Result<&Path> {
+    if let Some(warning) = output_file::preserve(path, |start| kind.matches(start))? {
         print_warning(&warning);
     }
-    path
+    Ok(path)
 }
 
 pub(super) fn write(path: &Path, kind: Kind, contents: impl AsRef<[u8]>) -> anyhow::Result<()> {
-    prepare(path, kind);
+    prepare(path, kind)?;
     fs::write(path, contents).with_context(|| format!("writing {}", path.display()))
 }
 

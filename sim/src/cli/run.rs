@@ -121,7 +121,7 @@ impl Run {
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
         files::check(self.flags.file(), &[trace, out, save, html, self.junit.path()])?;
         self.junit.begin("run")?;
-        let trace = trace.map(|path| files::prepare(path, files::Kind::Trace));
+        let trace = trace.map(|path| files::prepare(path, files::Kind::Trace)).transpose()?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
         let outcome = Runner::new()
@@ -166,7 +166,7 @@ impl Run {
         for path in failed.into_iter().chain(save) {
             let mut saved = RecordedRun::of(&outcome);
             saved.requested = saved.check.is_none().then(|| requested.clone());
-            saved.write(files::prepare(path, files::Kind::SavedRun))?;
+            saved.write(files::prepare(path, files::Kind::SavedRun)?)?;
         }
         html.map(|path| files::write(path, files::Kind::Page, show::render(&outcome, &requested)))
             .transpose()?;

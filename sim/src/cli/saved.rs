@@ -72,7 +72,7 @@ impl Replay {
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
         files::check(Some(&self.file), &[trace, html, self.junit.path()])?;
         self.junit.begin("replay")?;
-        let trace = trace.map(|path| files::prepare(path, files::Kind::Trace));
+        let trace = trace.map(|path| files::prepare(path, files::Kind::Trace)).transpose()?;
         let runner = Runner::new().threads(self.threads.count(&saved.config));
         let outcome = runner.watch(watch(trace, html)).replay_saved(&saved);
         let reports = std::slice::from_ref(&outcome.report);
@@ -178,7 +178,7 @@ impl Shrink {
             failure.replay(Watch::default()).1.report.digest == failure.digest
         })?;
         if out != self.file {
-            files::prepare(out, files::Kind::SavedRun);
+            files::prepare(out, files::Kind::SavedRun)?;
         }
         let before = failure.decisions.len();
         let (mut progress, mut kept) = (Progress::new(0), Ok(()));

@@ -161,7 +161,7 @@ impl Session {
         self.log.as_mut().map(|log| log.append(&report, &self.requested, &origin)).transpose()?;
         if let Some((failure, violation)) = failure.zip(report.violation.as_ref()) {
             let path = self.kept(seed);
-            failure.write(files::prepare(&path, files::Kind::SavedRun))?;
+            failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;
             self.progress.end();
             let replay = files::replay_command(&path);
             print_line(&format!("FAILED seed {seed}: {violation}\n  {replay}"))?;
@@ -252,7 +252,7 @@ struct Log {
 
 impl Log {
     fn create(path: &Path) -> anyhow::Result<Self> {
-        files::prepare(path, files::Kind::Reports);
+        files::prepare(path, files::Kind::Reports)?;
         let file =
             File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
         Ok(Self { path: path.to_owned(), file, last_seed: 0, is_sorted: true })

@@ -106,7 +106,7 @@ impl Sweep {
             let outcome = config.run();
             if let Some(failure) = FailedRun::of(&outcome) {
                 let path = self.kept(varied[index].0, seed);
-                failure.write(files::prepare(&path, files::Kind::SavedRun))?;
+                failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;
             }
             Ok((index, outcome.report))
         };

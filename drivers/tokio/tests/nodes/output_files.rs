@@ -9,12 +9,9 @@ use crate::cli::text;
 fn outputs_replace_only_their_own_kind_without_a_copy() {
     let directory = tempfile::tempdir().unwrap();
     let at = |name: &str| directory.path().join(name);
-    let card = answer(&at("node"), &["key", "card"]);
-    let card = card.split_whitespace().max_by_key(|word| word.len()).unwrap();
     for (line, name) in [
         ("bugreport --out report", "report"),
         ("hand simulate knockout --hands 10 --svg chart", "chart"),
-        (&format!("network new --validator {card} --out network"), "network"),
         ("export-page .", "main.js"),
         ("man --out .", "bitcraps-table-open.1"),
     ] {
@@ -31,41 +28,30 @@ fn outputs_replace_only_their_own_kind_without_a_copy() {
 }
 
 #[test]
-fn output_is_written_with_a_warning_if_no_copy_can_be_made() {
-    let directory = tempfile::tempdir().unwrap();
-    let at = |name: &str| directory.path().join(name);
-    // The name leaves no room for `.bak`, which stops even root.
-    let name = "a".repeat(255);
-    fs::write(at(&name), "placeholder").unwrap();
-    let line = ["hand", "simulate", "knockout", "--hands", "10", "--svg", &name];
-    let mut command = command(&at("node"), &line);
-    let output = command.current_dir(&directory).env("TMPDIR", at("missing")).output().unwrap();
-    let said = text(&output.stderr);
-    assert!(output.status.success() && said.contains("cannot be copied first"), "{said}");
-    assert!(fs::read_to_string(at(&name)).unwrap().contains("<svg"));
-}
-
-#[test]
-fn file_that_cannot_be_copied_is_renamed() {
+fn a_new_network_keeps_the_genesis_that_it_replaces() {
     let directory = tempfile::tempdir().unwrap();
     let at = |name: &str| directory.path().join(name);
     let card = answer(&at("node"), &["key", "card"]);
     let card = card.split_whitespace().max_by_key(|word| word.len()).unwrap();
-    let notes = "an hour of work".repeat(100_000);
-    fs::write(at("network"), &notes).unwrap();
-    let program =
-        command(&at("node"), &["network", "new", "--validator", card, "--out", "network"]);
-    // The limit on file sizes leaves room for the genesis, but not for the copy.
-    let output = std::process::Command::new("/bin/sh")
-        .env_clear()
-        .args(["-c", "trap '' XFSZ; ulimit -f 100; exec \"$@\"", "sh"])
-        .arg(program.get_program())
-        .args(program.get_args())
-        .current_dir(&directory)
-        .output()
-        .unwrap();
+    let out = at("network").display().to_string();
+    let found = || {
+        answer(&at("node"), &["network", "new", "--validator", card, "--out", &out]);
+        fs::read(&out).unwrap()
+    };
+    let (first, second) = (found(), found());
+    assert!(first != second && fs::read(at("network.bak")).unwrap() == first);
+}
+
+#[test]
+fn file_that_cannot_be_copied_stops_the_command() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
+    // The name leaves no room for `.bak`, which stops even root.
+    let name = "a".repeat(255);
+    fs::write(at(&name), "an hour of work").unwrap();
+    let line = ["hand", "simulate", "knockout", "--hands", "10", "--svg", &name];
+    let output = command(&at("node"), &line).current_dir(&directory).output().unwrap();
     let said = text(&output.stderr);
-    assert!(output.status.success() && said.contains("network.bak"), "{said}");
-    assert!(fs::read_to_string(at("network.bak")).unwrap() == notes);
-    assert!(fs::read(at("network")).unwrap().len() < notes.len());
+    assert!(!output.status.success() && said.contains("cannot be copied first"), "{said}");
+    assert_eq!(fs::read_to_string(at(&name)).unwrap(), "an hour of work");
 }

@@ -34,7 +34,7 @@ pub(crate) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Resu
 fn write_pages(command: &clap::Command, directory: &Path) -> std::io::Result<()> {
     let page = clap_mangen::Man::new(command.clone());
     let is_page = |start: &[u8]| file::has_marks(start, &[".", "\n.TH "]);
-    file::preserve(&directory.join(page.get_filename()), is_page);
+    file::preserve(&directory.join(page.get_filename()), is_page)?;
     page.generate_to(directory)?;
     let mut visible = command.get_subcommands().filter(|command| !command.is_hide_set());
     visible.try_for_each(|command| write_pages(command, directory))

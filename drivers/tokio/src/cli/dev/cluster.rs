@@ -125,7 +125,9 @@ impl Cluster {
         }
         let genesis = DataDir::new(&cluster.nodes[0]).genesis()?;
         let path = cluster.directory.join(GENESIS);
-        file::replace(&path, &genesis.encode(), |_| read_genesis(&path).is_ok())?;
+        file::replace(&path, &genesis.encode(), |_| {
+            read_genesis(&path).is_ok_and(|old| old == genesis)
+        })?;
         Ok(cluster)
     }
 

@@ -1,7 +1,7 @@
 //! Writes the files that options name. Content of another kind is [kept](output_file).
 
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
 
 use anyhow::Context as _;
 use bitcraps_host::output_file;
@@ -11,10 +11,11 @@ use bitcraps_tokio::data_dir::write_whole;
 use super::{aside, plain};
 
 /// Keeps a copy of the file at `path` and warns, unless `is_same_kind` accepts its start.
-pub(crate) fn preserve(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) {
-    if let Some(warning) = output_file::preserve(path, is_same_kind) {
+pub(crate) fn preserve(path: &Path, is_same_kind: impl FnOnce(&[u8]) -> bool) -> io::Result<()> {
+    if let Some(warning) = output_file::preserve(path, is_same_kind)? {
         aside(&format!("warning: {warning}"));
     }
+    Ok(())
 }
 
 /// Writes a file in place, with the usual permissions.
@@ -23,7 +24,7 @@ pub(crate) fn write(
     bytes: &[u8],
     is_same_kind: impl FnOnce(&[u8]) -> bool,
 ) -> anyhow::Result<()> {
-    preserve(path, is_same_kind);
+    preserve(path, is_same_kind)?;
     fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
 }
 
@@ -39,8 +40,8 @@ pub(crate) fn replace(
     if let Ok(target) = path.read_link() {
         let [link, target] = [path, &target].map(|path| plain(&path.to_string_lossy()));
         aside(&format!("warning: the output replaces the link {link}; {target} is unchanged"));
-    } else if let Some(warning) = output_file::preserve_or_rename(path, is_same_kind) {
-        aside(&format!("warning: {warning}"));
+    } else {
+        preserve(path, is_same_kind)?;
     }
     Ok(write_whole(path, bytes)?)
 }
@@ -118,25 +119,27 @@ mod tests {
     fn pipes_and_descriptors_are_written_to() {
         let home = tempfile::tempdir().unwrap();
         let at = |name| home.path().join(name);
-        let (reader, writer) = std::io::pipe().unwrap();
+        let (reader, writer) = io::pipe().unwrap();
         let file = fs::File::create(at("file")).unwrap();
         for (link, number) in [("pipe", writer.as_raw_fd()), ("stdout", file.as_raw_fd())] {
             symlink(format!("/dev/fd/{number}"), at(link)).unwrap();
             replace(&at(link), b"out", is_output).unwrap();
         }
         drop(writer);
-        assert_eq!(std::io::read_to_string(reader).unwrap(), "out");
+        assert_eq!(io::read_to_string(reader).unwrap(), "out");
         assert_eq!(fs::read_to_string(at("file")).unwrap(), "out");
     }
 
     #[test]
-    fn copy_that_cannot_be_beside_the_file_is_in_the_temporary_directory() {
+    fn file_that_cannot_be_copied_is_not_replaced() {
         let home = tempfile::tempdir().unwrap();
+        // The name leaves no room for `.bak`, which stops even root.
         let longest = home.path().join("a".repeat(255));
         fs::write(&longest, "notes").unwrap();
-        let warning = output_file::preserve(&longest, is_output).unwrap();
-        let (_, copy) = warning.split_once("a copy is in ").unwrap();
-        assert_eq!(fs::read_to_string(copy).unwrap(), "notes");
-        fs::remove_file(copy).unwrap();
+        for result in [write(&longest, b"out", is_output), replace(&longest, b"out", is_output)] {
+            let error = result.unwrap_err().to_string();
+            assert!(error.ends_with("choose another name, or remove the file"), "{error}");
+        }
+        assert_eq!(fs::read_to_string(&longest).unwrap(), "notes");
     }
 }

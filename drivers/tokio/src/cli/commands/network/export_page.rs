@@ -26,7 +26,7 @@ pub(crate) fn run(directory: &Path, output: Output) -> anyhow::Result<()> {
     let index = user_file::read_text(&directory.join("index.html"), user_file::TEXT_BYTES);
     let is_update = index.is_ok_and(|page| page.contains("<title>BitCraps"));
     for name in page_files() {
-        file::preserve(&directory.join(name), |_| is_update);
+        file::preserve(&directory.join(name), |_| is_update)?;
     }
     let files = export_page(directory).with_context(|| format!("cannot write to {shown}"))?;
     let exported = Exported { directory: shown, files, web_hash: fingerprint() };

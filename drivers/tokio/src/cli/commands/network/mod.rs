@@ -21,7 +21,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::data_dir::{DataDir, read_genesis};
+use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
 use self::change::Consent;
@@ -181,7 +181,8 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     let genesis = genesis.map_err(|refusal| Usage(refusal.to_string()))?;
     let path = match out {
         Some(path) => {
-            file::replace(&path, &genesis.encode(), |_| read_genesis(&path).is_ok())?;
+            // Even an earlier genesis is kept, because it cannot be made again.
+            file::replace(&path, &genesis.encode(), |_| false)?;
             path
         }
         None => {
