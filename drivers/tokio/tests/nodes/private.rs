@@ -151,3 +151,20 @@ async fn the_member_list_is_traced_through_the_journal_and_shown() {
 async fn invited_as_relay(cluster: &Cluster) -> String {
     answer(&cluster.members[0].data_dir, &["invite", "--relay"]).await
 }
+
+#[tokio::test]
+async fn a_relay_refuses_settings_that_it_would_ignore() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path();
+    for (setting, name) in [
+        ("[[plugin]]\nname = 'a'\nrun = ['true']", "plugins"),
+        ("web = '127.0.0.1:7713'", "`web`"),
+        (&format!("backup = '{}'", home.display()), "`backup`"),
+    ] {
+        std::fs::write(home.join("bitcraps.toml"), setting).unwrap();
+        let output = command(home, &["relay", "ticket"]).output().await.unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{said}");
+        assert!(said.contains(&format!("a relay cannot use {name};")), "{said}");
+    }
+}

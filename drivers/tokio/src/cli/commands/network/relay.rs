@@ -23,6 +23,16 @@ pub(crate) async fn run(
     arguments: Join,
     output: Output,
 ) -> anyhow::Result<()> {
+    for (name, is_set) in [
+        ("plugins", !config.plugins.value.is_empty()),
+        ("`web`", config.web.value.is_some()),
+        ("`backup`", config.backup.value.is_some()),
+    ] {
+        if is_set {
+            let text = format!("a relay cannot use {name}; remove that from its settings");
+            return Err(Usage(text).into());
+        }
+    }
     let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
     let ticket = invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -37,9 +47,6 @@ pub(crate) async fn run(
             "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
              Create a relay ticket with: bitcraps invite --relay",
         );
-    }
-    if !config.plugins.value.is_empty() {
-        aside("warning: relays do not run plugins");
     }
     let for_relay = Ticket { key: None, voucher: None, ..ticket };
     data_dir.accept(&for_relay)?;
