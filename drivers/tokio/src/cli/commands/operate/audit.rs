@@ -58,10 +58,10 @@ impl View {
     fn verdict(&self) -> String {
         let entries = quantity(self.entries, "event");
         match self.first {
-            0 => format!("intact: {entries}, all signed by this node, none missing"),
+            0 => format!("intact: {entries}, all signed by this node, with no gap up to the last"),
             first => format!(
-                "intact: {entries}, all signed by this node, none missing; the first {} are \
-                 not in this directory",
+                "intact: {entries}, all signed by this node, with no gap up to the last; the first \
+                 {} are not in this directory",
                 grouped(first)
             ),
         }
