@@ -75,6 +75,17 @@ where
     }
 }
 
+/// Fetches the id of the next table to be opened. Every lower one has been used.
+pub async fn next_table<F>(prove: impl FnOnce(Query) -> F) -> Result<TableId, RequestError>
+where
+    F: Future<Output = Result<Proven, RequestError>>,
+{
+    match entry(prove(Query::Entry(StateKey::Meta))).await?.1 {
+        Some(StateEntry::Meta(meta)) => Ok(meta.next_table),
+        Some(_) | None => Err(unexpected_proof()),
+    }
+}
+
 /// Fetches the open tables, with a proof for each.
 pub async fn tables<F>(
     prove: impl Fn(Query) -> F,

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use bitcraps_api::proofs;
 use bitcraps_practice::hands;
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
@@ -28,23 +29,20 @@ pub struct HandFile {
 }
 
 impl HandFile {
-    /// Starts exporting the hands of `table`, which may be closed.
+    /// Starts exporting the hands of `table`, which may be closed. A light node refuses, but it too
+    /// says so if the table has never existed.
     pub(super) async fn of(reader: &Reader<'_>, table: TableId) -> Result<Self, RequestError> {
+        if reader.handle.status().light {
+            check_has_existed(table, proofs::next_table(|query| reader.prove(query)).await?)?;
+        }
         let find = reader.query(move |node| {
-            let is_known = table > TableId(0) && table < node.state().meta().next_table;
+            let next_table = node.state().meta().next_table;
             let is_hosted =
                 node.state().reconfiguration().is_some_and(|it| it.rules >= rules::HOSTED);
-            (is_known, node.header().height, is_hosted.then(|| node.genesis().clone()))
+            (next_table, node.header().height, is_hosted.then(|| node.genesis().clone()))
         });
-        let (is_known, end, genesis) = find.await?;
-        if !is_known {
-            let message = format!("there has never been a table {}", table.0);
-            return Err(RequestError::new(
-                Code::NotFound,
-                CauseCode::NO_SUCH_TABLE.with(table.0),
-                message,
-            ));
-        }
+        let (next_table, end, genesis) = find.await?;
+        check_has_existed(table, next_table)?;
         Ok(Self {
             handle: reader.handle.clone(),
             hands: Some(genesis.map_or(Hands::new(table), |it| Hands::executing(table, &it))),
@@ -100,4 +98,12 @@ impl HandFile {
 
 fn format_line(line: HandLine) -> Bytes {
     hands::line(line).into()
+}
+
+fn check_has_existed(table: TableId, next_table: TableId) -> Result<(), RequestError> {
+    if table > TableId(0) && table < next_table {
+        return Ok(());
+    }
+    let message = format!("there has never been a table {}", table.0);
+    Err(RequestError::new(Code::NotFound, CauseCode::NO_SUCH_TABLE.with(table.0), message))
 }

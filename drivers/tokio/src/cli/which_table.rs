@@ -137,16 +137,14 @@ fn plausible_table(words: &[String]) -> Option<u32> {
     table_number(first).filter(|_| !continues_bet)
 }
 
-/// Returns whether `table` was ever open. A light node knows of no closed table.
+/// Returns whether `table` was ever open.
 async fn has_existed(client: &Client, table: u32) -> Result<bool, ClientError> {
     // Only the status is read; the node stops the export when the response is dropped.
     match client.hands(table).await {
         Ok(_) => Ok(true),
-        Err(ClientError::Refused(error))
-            if matches!(error.code, Code::NotFound | Code::Refused) =>
-        {
-            Ok(false)
-        }
+        Err(ClientError::Refused(error)) if error.code == Code::NotFound => Ok(false),
+        // A light node cannot export a table that it knows of.
+        Err(ClientError::Refused(error)) if error.code == Code::Refused => Ok(true),
         Err(error) => Err(error),
     }
 }

@@ -106,6 +106,31 @@ async fn a_light_node_redeems_a_ticket_plays_is_paid_and_starts_again() {
     plays(Path::new(BITCRAPS)).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn light_node_does_not_take_a_closed_table_for_an_amount() {
+    let cluster = Cluster::start(1).await;
+    let host = &cluster.members[0];
+    for _ in 0..2 {
+        host.open_patient_table(20_000).await;
+    }
+    answer(&host.data_dir, &["table", "close", "2"]).await;
+    let height = host.client.status().await.unwrap().height;
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path().join("light");
+    let _node = light(&home, &host.data_dir.join("genesis"), &host.place).await;
+    let client = Client::new(&home);
+    until("it follows", async || (status(&client).await?.height >= height).then_some(())).await;
+
+    for (words, error) in [
+        (["bet", "2", "field"], "at table 2, play has ended"),
+        (["hand", "export", "3"], "there has never been a table 3"),
+    ] {
+        let said = run(&home, &words).await.stderr;
+        assert!(String::from_utf8_lossy(&said).contains(error), "{}", crate::cli::text(&said));
+    }
+}
+
 async fn status(client: &Client) -> Option<StatusView> {
     client.status().await.ok()
 }
