@@ -157,7 +157,7 @@ fn play(directory: &Path) -> (PathBuf, PathBuf) {
 fn both_verifiers_accept_live_receipts_and_reject_tampering() {
     let directory = tempfile::tempdir().unwrap();
     let (receipts, state) = play(directory.path());
-    let genesis = state.join("genesis").to_str().unwrap().to_owned();
+    let genesis = receipts.join("genesis").to_str().unwrap().to_owned();
     let other = format!("{KEPT}/2.genesis");
     let python = python();
     for roll in sample(1..=6, 5) {

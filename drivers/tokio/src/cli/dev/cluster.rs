@@ -95,13 +95,6 @@ impl Cluster {
             members: Vec::new(),
             web: web_address(arguments)?,
         };
-        if let (Some(receipts), true) = (&arguments.receipts, is_temporary) {
-            let receipts = receipts.display();
-            aside(&format!(
-                "warning: the receipts in {receipts} can be verified only with the genesis file, \
-                 which is deleted at the end of the run; keep it with --state"
-            ));
-        }
         if cluster.nodes[0].exists() {
             cluster.check(validators)?;
         } else {
@@ -124,10 +117,15 @@ impl Cluster {
             cluster.dials.push(None);
         }
         let genesis = DataDir::new(&cluster.nodes[0]).genesis()?;
-        let path = cluster.directory.join(GENESIS);
-        file::replace(&path, &genesis.encode(), |_| {
-            read_genesis(&path).is_ok_and(|old| old == genesis)
-        })?;
+        for directory in [&cluster.directory].into_iter().chain(&arguments.receipts) {
+            std::fs::create_dir_all(directory)
+                .with_context(|| format!("cannot create {}", directory.display()))?;
+            // Another network's genesis is kept as a copy: receipts of an earlier run need it.
+            let path = directory.join(GENESIS);
+            file::replace(&path, &genesis.encode(), |_| {
+                read_genesis(&path).is_ok_and(|old| old == genesis)
+            })?;
+        }
         Ok(cluster)
     }
 
