@@ -67,7 +67,6 @@ fn grow(
     let setup = Setup::new(genesis.clone(), validator.clone(), ProofOfWork(0), [7; 32]);
     let setup = Setup { begins: recovery.begins(), ..setup };
     let mut node = Node::new(setup, now, recovery.by_ref()).expect("it is sound");
-    node.begin_with_newest_rules();
     let mut journal = recovery.finish().expect("it is sound");
     let to = address(&Keypair::from_seed([2; 32]));
     while node.status().height < Height(blocks) {

@@ -17,7 +17,6 @@ use std::io::Write as _;
 use bitcraps_benches::cpu_time;
 use bitcraps_benches::networks::{
     DELTA, delays, final_blocks, final_blocks_checked_by_all, network, run_until, warm_up,
-    with_newest_rules,
 };
 use bitcraps_sim::adversary;
 use bitcraps_sim::config::RunConfig;
@@ -90,7 +89,7 @@ fn scenarios(stand_in: bool) -> f64 {
     let scenarios = adversary::scenarios(3, 5, 200);
     let (count, start) = (scenarios.len(), cpu_time());
     for rounds in scenarios {
-        let mut config = with_newest_rules(RunConfig::with_twins(4, 1, rounds));
+        let mut config = RunConfig::with_twins(4, 1, rounds);
         (config.stand_in, config.link.clear) = (stand_in, true);
         // Enough for five views, even if all of them time out.
         (config.faulty_ms, config.stabilises_ms) = (500, 500);

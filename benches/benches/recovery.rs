@@ -18,7 +18,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_benches::cpu_time;
-use bitcraps_benches::networks::with_newest_rules;
 use bitcraps_host::journal::{self, Origin, Recovery};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
@@ -151,9 +150,7 @@ impl Network {
     /// Returns the validator.
     fn old_node(&self) -> Replica {
         let setup = self.setup(&self.validator, SnapshotConfig::default(), Position(0));
-        let mut node = Node::new(setup, self.now, []).expect("a new node");
-        node.begin_with_newest_rules();
-        Replica::new(node)
+        Replica::new(Node::new(setup, self.now, []).expect("a new node"))
     }
 
     /// Runs the validator until this many blocks are final.
@@ -277,7 +274,7 @@ fn syncs() {
 
 fn journal_bytes() {
     use bitcraps_sim::{config::RunConfig, extension::Extensions, world::World};
-    let mut config = with_newest_rules(RunConfig::default());
+    let mut config = RunConfig::default();
     config.stand_in = true;
     config.disk = Latency::Constant { micros: 500 };
     config.faulty_ms = 60_000;

@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
-use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::time::Time;
-use bitcraps_sim::config::{DiceKeySource, RunConfig};
+use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::extension::Extensions;
 use bitcraps_sim::latency::Latency;
 use bitcraps_sim::recorder::Kind;
@@ -22,7 +21,7 @@ pub const DELTA: u64 = 10_000;
 /// Returns a network with links of latency δ, disks that take no time, and busy players. `stand_in`
 /// replaces signatures by keyed hashes, and `gathers` lets the next leader gather the votes.
 pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> RunConfig {
-    let mut config = with_newest_rules(RunConfig::default());
+    let mut config = RunConfig::default();
     config.nodes = nodes;
     config.stand_in = stand_in;
     config.gathers_from = Some(if gathers { 1 } else { u16::MAX });
@@ -30,13 +29,6 @@ pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> RunConfig {
     config.link.clear = true;
     config.disk = Latency::Constant { micros: 0 };
     config.workload.every_ms = 10;
-    config
-}
-
-/// Selects the newest rules and a generated dice key, as a real new network has them.
-pub fn with_newest_rules(mut config: RunConfig) -> RunConfig {
-    config.rules = Some(rules::NEWEST);
-    config.dice_key = DiceKeySource::Chain;
     config
 }
 

@@ -90,9 +90,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let setup = Setup::new(genesis.clone(), key.clone(), proof, [index; 32]);
         Node::new(setup, Time::ZERO, [])
     });
-    let mut nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-    // Otherwise a new network stays on rules 1.
-    nodes.iter_mut().for_each(Node::begin_with_newest_rules);
+    let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
     let mut cluster = Cluster { now: Time::ZERO, nodes, events: [].into(), done: Vec::new() };
     for one in 0..4 {
         cluster.events.push_back((one, Event::WallClock { unix_ms: start.0 }));

@@ -114,7 +114,6 @@ impl<'a> Driver<'a> {
     fn start(setup: Setup, path: &Path, socket: &'a UdpSocket, all: &[SocketAddr]) -> Result<Self> {
         let (journal, records) = Journal::open(path)?;
         let mut node = Node::new(setup, Time::ZERO, records)?;
-        node.begin_with_newest_rules();
         node.mark_not_radio(UDP);
         let own = socket.local_addr()?;
         let peers = all.iter().filter(|address| **address != own);

@@ -36,7 +36,6 @@
 //!
 //! let mut now = Time::ZERO;
 //! let mut node = Node::new(Setup::new(genesis, keypair, proof, [2; 32]), now, [])?;
-//! node.begin_with_newest_rules(); // Otherwise a new network stays on rules 1.
 //! while node.status().height.0 < 3 {
 //!     if let Some(action) = node.poll() {
 //!         if let Action::Persist { position, .. } = action {

@@ -5,12 +5,11 @@
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
-use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_sim::Runner;
-use bitcraps_sim::config::{DiceKeySource, RunConfig};
+use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::extension::{Attacker, CustomCheck, CustomStrategy, Extensions, Original};
 use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::swarm::Swarm;
@@ -57,8 +56,6 @@ fn config(seed: u64) -> RunConfig {
     config.byzantine = 1;
     config.faulty_ms = 1_000;
     config.stand_in = true;
-    config.rules = Some(rules::NEWEST);
-    config.dice_key = DiceKeySource::Chain;
     config.faults.loss_ppm = 10_000;
     config
 }

@@ -98,6 +98,9 @@ pub struct RunReport {
     /// a violation, which ends a run early.
     #[serde(default)]
     pub ineffective_faults: Vec<String>,
+    /// Those of them that had no effect at all.
+    #[serde(default)]
+    pub idle_faults: crate::verdict::IdleFaults,
 }
 
 /// The duration of the recovery phase, and its deadline.
@@ -281,12 +284,14 @@ pub(crate) fn execute_alone(
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
     let followed = world.followed.iter().map(|(name, count)| (name.to_string(), *count));
+    let (ineffective_faults, idle_faults) = match violation {
+        Some(_) => Default::default(),
+        None => world.ineffective_faults(),
+    };
     let mut report = RunReport {
         version: Some(crate::VERSION.to_owned()),
-        ineffective_faults: match violation {
-            Some(_) => Vec::new(),
-            None => world.ineffective_faults(),
-        },
+        ineffective_faults,
+        idle_faults,
         digest: format!("{:016x}", world.digest.value()),
         violation,
         events: world.events,
@@ -320,6 +325,7 @@ fn not_started(
     let report = RunReport {
         version: Some(crate::VERSION.to_owned()),
         ineffective_faults: Vec::new(),
+        idle_faults: Default::default(),
         config: config.clone(),
         digest: String::new(),
         violation,

@@ -9,7 +9,7 @@ use bitcraps_sim::run::RunReport;
 /// A network with these hostile strategies, in which crashes and partitions keep other validators
 /// from taking part in time.
 fn config(nodes: u16, strategies: &[&str]) -> RunConfig {
-    let mut config = RunConfig::default();
+    let mut config = RunConfig::dealt();
     config.nodes = nodes;
     config.dice_key = DiceKeySource::Chain;
     config.byzantine = if strategies.is_empty() { 0 } else { (nodes - 1) / 3 };

@@ -49,9 +49,7 @@ impl Network {
                 begins: Position(0),
                 keys: StoredKeys::nothing(),
             };
-            let mut node = Node::new(setup, now, []).expect("an empty journal is no obstacle");
-            node.begin_with_newest_rules();
-            node
+            Node::new(setup, now, []).expect("an empty journal is no obstacle")
         };
         let nodes: Vec<Node> = keypairs.into_iter().enumerate().map(node).collect();
         let count = nodes.len();

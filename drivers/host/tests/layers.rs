@@ -31,7 +31,7 @@ const HOST: &str = "
 const STORE: &str = "
     rescue
     backup history identity role
-    dealer_removal first_rules host_options idempotency_log journal
+    dealer_removal host_options idempotency_log journal
     data_dir lock
     access files secret tilde
     mount owner path_mistake windows";

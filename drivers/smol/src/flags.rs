@@ -48,8 +48,6 @@ Options:
   --remove-dealers on|off
                          As a validator, vote to remove a dealer that has frozen a roll;
                          remembered for later starts [default: on]
-  --first-rules N|auto   Start a new network with exactly these rules; remembered for later
-                         starts [default: auto, the newest that its founders support]
   --session-timeout TIME Maximum lifetime of inbound connections, such as 12h
   --max-bandwidth-mbps N Total bandwidth limit per direction, in Mbit/s
   --accept-lost-journal  Vote even though this validator's journal was lost. It may then
@@ -120,7 +118,7 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
             "network-key" => read.network_key = Some(value(&mut parser)?.into()),
             "listen" | "peers" | "advertise" | "lan" | "links" | "exchange" | "allow" | "deny"
             | "history" | "log" | "log-format" | "security" | "session-timeout"
-            | "max-bandwidth-mbps" | "remove-dealers" | "first-rules" | "listen-wait" => {
+            | "max-bandwidth-mbps" | "remove-dealers" | "listen-wait" => {
                 let text = value(&mut parser)?.into_string();
                 let text = text.map_err(|_| Usage(format!("--{name} is not valid UTF-8")))?;
                 read.flags.layer.set(&name.replace('-', "_"), text);

@@ -26,7 +26,7 @@ const OMITTED: [&[&str]; 5] = [
     // The network keeps what its first start has chosen.
     &["private", "public"],
     // They are remembered in other files.
-    &["backup", "via", "via-roots", "remove-dealers", "first-rules"],
+    &["backup", "via", "via-roots", "remove-dealers"],
     // No game starts with them.
     &["light", "help"],
 ];

@@ -20,7 +20,6 @@ pub mod dealer_removal;
 #[doc(hidden)]
 pub mod files;
 #[doc(hidden)]
-pub mod first_rules;
 #[doc(hidden)]
 pub mod history;
 #[doc(hidden)]

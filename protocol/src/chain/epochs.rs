@@ -12,7 +12,6 @@ use bytes::Bytes;
 
 use super::blocks::BlockInfo;
 use super::execute::{Execution, Slot};
-use super::founding::Founding;
 use super::overlay::{Overlay, Writes};
 use super::policy::BlockFault;
 use super::reconfiguration::Reconfiguration;
@@ -75,26 +74,22 @@ impl Chain {
         self.search.invalidate();
     }
 
-    /// Opts in to the upgrade from rules 1 to no rules later than `version`, but only while the
-    /// network has no blocks.
-    pub const fn want_start_with(&mut self, version: u32) {
-        self.founding_mut().want(version, false);
-    }
-
-    pub(crate) const fn founding(&self) -> &Founding {
-        &self.founding
-    }
-
-    pub(crate) const fn founding_mut(&mut self) -> &mut Founding {
+    /// Proposes and votes for only these rules while the network has no blocks (G1, G2).
+    pub fn want_start_with(&mut self, version: u32) {
+        // Later rules generate their dice key, which more validators cannot do.
+        let newest = if self.terms.founders.len() > MEMBERS { rules::FIRST } else { rules::NEWEST };
+        self.first_rules = version.min(newest);
         self.search.invalidate();
-        &mut self.founding
+    }
+
+    pub(crate) const fn first_rules(&self) -> u32 {
+        self.first_rules
     }
 
     /// Whether the policy for the first rules applies to blocks on `parent`.
     fn is_founding(&self, parent: &BlockHash) -> bool {
         *parent == self.terms.network
-            && self.founding.wanted() > rules::FIRST
-            && self.terms.founders.len() <= MEMBERS
+            && self.first_rules > rules::FIRST
             && !self.terms.hooks.has_later(LaterFlaw::FirstRulesUnguarded)
     }
 
@@ -121,15 +116,16 @@ impl Chain {
     /// The newest rules to which this node would upgrade from rules 1 on `parent`.
     pub(crate) fn wanted_rules(&self, parent: &BlockHash) -> u32 {
         if self.is_founding(parent) {
-            return self.founding.proposal();
+            return self.first_rules;
         }
         let FirstChange { requested, supported, .. } = self.first_change;
         // Otherwise the faulty dealer could veto the redraw with its greeting.
         if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
             return requested;
         }
+        // For `LaterFlaw::FirstRulesUnguarded`.
         let is_new = *parent == self.terms.network;
-        requested.max(if is_new { self.founding.wanted() } else { rules::FIRST }).min(supported)
+        requested.max(if is_new { self.first_rules } else { rules::FIRST }).min(supported)
     }
 
     /// Whether this node, as leader at `time`, proposes the upgrade from rules 1. An attempt with
@@ -237,13 +233,9 @@ impl Chain {
         if self.is_founding(&block.header.parent.hash)
             && let Some(version) = self.first_rules_of(block)
         {
-            let oldest = if self.has_policies { self.founding.oldest() } else { rules::FIRST };
-            // The first leader proposes before it has had any greeting (G2).
-            let newest = match block.header.view.0 {
-                1 => self.founding.oldest(),
-                _ => self.founding.wanted().max(self.first_change.requested),
-            };
-            return (!(oldest..=newest).contains(&version)).then_some(BlockFault::UnwantedRules);
+            let oldest = if self.has_policies { self.first_rules } else { rules::FIRST };
+            let is_wanted = (oldest..=self.first_rules).contains(&version);
+            return (!is_wanted).then_some(BlockFault::UnwantedRules);
         }
         if block.is_closing() {
             let parent = &block.header.parent.hash;

@@ -160,13 +160,6 @@ impl Consensus {
 }
 
 impl Chain {
-    /// Opts in to the upgrade from rules 1, but only while the network has no blocks.
-    #[doc(hidden)]
-    #[deprecated(since = "0.5.0", note = "use `want_start_with`")]
-    pub const fn want_newest_start(&mut self) {
-        self.want_start_with(rules::NEWEST);
-    }
-
     /// Whether this node votes for a closing block on `parent`. The upgrade from rules 1 happens
     /// only if the operators of a quorum have opted in.
     #[doc(hidden)]

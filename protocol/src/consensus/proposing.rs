@@ -295,7 +295,7 @@ impl Consensus {
     }
 
     /// Whether the founders have long failed to notarize any block. Unwanted blocks then wait for
-    /// their timeout, or a lasting disagreement would fill the journals (`docs/epochs.md`, G5).
+    /// their timeout, or a lasting disagreement would fill the journals (`docs/epochs.md`, G2).
     fn is_founding_stuck(&self) -> bool {
         self.tip().view == View(0)
             && self.view.0 > FOUNDING_ROTATIONS * self.validators.len() as u64

@@ -71,7 +71,7 @@ test('a failed run shows its violation, that no roll settled, and that links are
 });
 
 test('a run without a settled roll is not shown as passed', async (t) => {
-  simulate('run --until 200ms --blocks 1 --tables 0 --html incomplete.html', 0);
+  simulate('run --until 200ms --blocks 1 --tables 0 --html incomplete.html', 14);
   await open(t, page, 'incomplete.html');
   assert.equal(await page.innerText('#result'), 'Incomplete');
 });

@@ -541,8 +541,7 @@ mod tests {
         for strategy in bitcraps_protocol::testing::sampling::sample(strategies, 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
-            let mut config =
-                RunConfig { byzantine: 1, strategies, workload, ..RunConfig::default() };
+            let mut config = RunConfig { byzantine: 1, strategies, workload, ..RunConfig::dealt() };
             if strategy.makes_keys() {
                 config.dice_key = DiceKeySource::Chain;
             }

@@ -14,7 +14,7 @@ use crate::world::World;
 
 fn hostile(strategies: &[&str]) -> RunConfig {
     let strategies = strategies.iter().map(|name| (*name).to_owned()).collect();
-    let mut config = RunConfig { byzantine: 1, strategies, ..RunConfig::default() };
+    let mut config = RunConfig { byzantine: 1, strategies, ..RunConfig::dealt() };
     config.link.clear = true;
     config
 }
@@ -68,7 +68,7 @@ fn a_missing_guard_lets_a_forgery_through() {
 
 #[test]
 fn light_node_accepts_real_and_rejects_forged_responses() {
-    let mut world = World::create(RunConfig::default(), None, Extensions::default());
+    let mut world = World::create(RunConfig::dealt(), None, Extensions::default());
     world.run_until(Time::from_micros(500_000)).unwrap();
     let node = world.node(0).unwrap();
     let (header, state, (validators, context)) = (*node.header(), node.state(), node.validators());

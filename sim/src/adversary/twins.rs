@@ -152,7 +152,8 @@ mod tests {
         for rounds in
             bitcraps_protocol::testing::sampling::sample(scenarios(3, 2, 24).into_iter(), 4)
         {
-            let config = RunConfig::with_twins(4, 1, rounds);
+            let RunConfig { rules, dice_key, .. } = RunConfig::dealt();
+            let config = RunConfig { rules, dice_key, ..RunConfig::with_twins(4, 1, rounds) };
             let report = config.run().report;
             assert_eq!(report.violation, None, "{:?}", config.twins);
         }

@@ -527,7 +527,7 @@ mod tests {
 
     /// Four validators of whom the first is hostile, and nothing has happened yet.
     pub(super) fn world() -> World {
-        let config = RunConfig { byzantine: 1, ..RunConfig::default() };
+        let config = RunConfig { byzantine: 1, ..RunConfig::dealt() };
         let world = (1..).map(|seed| {
             World::create(RunConfig { seed, ..config.clone() }, None, Extensions::default())
         });

@@ -29,14 +29,15 @@ pub(super) fn twins(
     let (total, mut failed, mut code) = (scenarios.len(), 0, 0);
     let mut options = NetworkOptions::default();
     options.rules = rules;
-    let RunConfig { rules, dice_key, .. } = options.with_newest_rules().config(seed)?;
-    let mut tested = Tested::default();
+    let RunConfig { rules, dice_key, .. } = options.config(seed)?;
+    let (mut tested, mut has_played) = (Tested::default(), false);
     for (nth, rounds) in scenarios.into_iter().enumerate() {
         let mut config = RunConfig::with_twins(nodes, seed, rounds);
         config.rules = rules;
         config.dice_key = dice_key;
         let outcome = config.run();
         tested.add(&outcome.report);
+        has_played |= outcome.report.workload_happened();
         let name = format!("scenario {nth}");
         let Some(violation) = &outcome.report.violation else {
             cases.push(Case::passed(name));
@@ -56,6 +57,12 @@ pub(super) fn twins(
     print_line(&format!(
         "{tested}{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
     ))?;
+    if code == 0 && total > 0 && !has_played {
+        let text = "INCOMPLETE: no scenario had a bet and a settled roll; raise --max";
+        print_line(text)?;
+        cases.push(Case::failed("coverage", "incomplete", text));
+        code = Check::Vacuous.exit_code();
+    }
     conclude(code, cases, junit)
 }
 

@@ -21,15 +21,15 @@ In the source code, start at sim/README.md.";
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0   No check failed
+  0   Passed
   2   Usage error
   10  A safety check failed
   11  No progress by the deadline
   12  A panic
   13  Runs of one seed differ
-  14  The test proved nothing: a requested kind of fault, strategy, change or
-      roll never happened, a rare state was not reached, a canary survived, or
-      runs are missing (see `merge --partial`)
+  14  The test proved nothing: no roll was settled, a requested fault, attack
+      or change never happened, a rare state was not reached, a canary
+      survived, or runs are missing (see `merge --partial`)
 After SIGINT or SIGTERM, shells report 130 or 143.";
 
 /// A heading and its options, whose long names are separated by spaces.

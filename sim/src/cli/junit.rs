@@ -132,7 +132,7 @@ impl Case {
             Status::Failed { kind: violation.check.to_string(), text }
         } else {
             let mut missing = requested.unmet(std::slice::from_ref(report));
-            if !report.workload_happened() {
+            if !report.workload_happened() && !requested.only_checks {
                 missing.push("a bet and a settled roll".to_owned());
             }
             match missing.is_empty() {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bitcraps_protocol::chain::rules;
+use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::{RunConfig, Scheduler};
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::{self, Summary};
@@ -102,7 +103,11 @@ impl Merge {
                 "runs are missing: add their files, or pass --partial if they are missing on purpose",
             );
         }
-        Ok(summary.exit_code())
+        Ok(match summary.exit_code() {
+            // The rolls of one swarm do not count for another.
+            0 if verdict != Verdict::Passed => Check::Vacuous.exit_code(),
+            code => code,
+        })
     }
 }
 
@@ -200,10 +205,14 @@ impl<'a> Group<'a> {
             other.plans.keys().any(|it| it.range.0 <= one.range.1 && one.range.0 <= it.range.1)
         };
         let versions = |group: &Self| Tested::of(group.reports.values().flatten()).versions;
+        // Reports that were stored by 0.8.0 lack this field.
+        let requested = |group: &Self| {
+            group.requested.clone().map(|all| Requested { attacks_among_drawn: false, ..all })
+        };
         let is_drawn = self.requested.as_ref().is_some_and(|it| it.among_drawn.is_some());
         self.scenario.is_some()
             && other.scenario.is_some()
-            && self.requested == other.requested
+            && requested(self) == requested(other)
             && self.plans.keys().any(overlaps)
             && !other.reports.keys().any(|seed| self.reports.contains_key(seed))
             && versions(self).is_disjoint(&versions(other))

@@ -56,7 +56,17 @@ impl Nights {
             Some(violation) => Case::failed(format!("seed {seed}"), violation.check, violation),
             None => Case::passed(format!("seed {seed}")),
         });
-        self.junit.write_cases("nights", cases.collect())?;
+        let mut cases = Vec::from_iter(cases);
+        let missed = Vec::from_iter(GOALS.iter().filter(|goal| counters[**goal] == 0).copied());
+        let gap = if counters.get(nights::LOST) == Some(&(reports.len() as u64)) {
+            Some("INCOMPLETE: every tournament was lost, so no result was checked".to_owned())
+        } else if reports.len() >= GAMES_FOR_GOALS && !missed.is_empty() {
+            Some(format!("INCOMPLETE: never reached: {}", missed.join(", ")))
+        } else {
+            None
+        };
+        cases.extend(gap.iter().map(|gap| Case::failed("coverage", "incomplete", gap)));
+        self.junit.write_cases("nights", cases)?;
         let failed =
             Vec::from_iter(reports.values().filter_map(|report| report.violation.as_ref()));
         super::print_version()?;
@@ -64,12 +74,9 @@ impl Nights {
         if let Some(violation) = failed.first() {
             return Ok(violation.check.exit_code());
         }
-        let missed = Vec::from_iter(GOALS.iter().filter(|goal| counters[**goal] == 0).copied());
-        if reports.len() >= GAMES_FOR_GOALS && !missed.is_empty() {
-            print_line(&format!("never reached: {}", missed.join(", ")))?;
-            return Ok(Check::Vacuous.exit_code());
-        }
-        Ok(0)
+        let Some(gap) = gap else { return Ok(0) };
+        print_line(&gap)?;
+        Ok(Check::Vacuous.exit_code())
     }
 
     /// Plays the games, and prints each failure at once. Returns the reports by seed.

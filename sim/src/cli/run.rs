@@ -16,7 +16,7 @@ use bitcraps_sim::world::FirstRoll;
 use clap::Args;
 use serde::Serialize;
 
-use super::flags::{RunFlags, warn_of_share, warn_of_size};
+use super::flags::{RunFlags, warn_of_size};
 use super::junit::{Junit, Suite};
 use super::print::Printed;
 use super::resources::Resources;
@@ -110,13 +110,12 @@ impl Run {
     pub(super) fn run(mut self) -> anyhow::Result<u8> {
         self.flags.scenario = self.flags.scenario.or(self.file);
         self.flags.options.seed = self.seed;
-        let mut options = self.flags.resolve()?.with_newest_rules();
+        let mut options = self.flags.resolve()?;
         if self.flags.file().is_none() {
             options = options.with_default_workload()?;
         }
         let config = options.config(options.seed())?;
         warn_of_size(&config);
-        warn_of_share(&options, &config);
         let [trace, out, save, html] =
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
         files::check(self.flags.file(), &[trace, out, save, html, self.junit.path()])?;

@@ -77,8 +77,6 @@ impl Replay {
         let outcome = runner.watch(watch(trace, html)).replay_saved(&saved);
         let reports = std::slice::from_ref(&outcome.report);
         let requested = requested_of(&saved, &outcome.report);
-        let verified =
-            Summary::new(reports, &saved.requested.clone().unwrap_or_else(Requested::nothing));
         let summary = Summary::new(reports, &requested);
         print_line(&print::report(&Printed {
             report: &outcome.report,
@@ -96,12 +94,6 @@ impl Replay {
         if version != bitcraps_sim::VERSION {
             print_line(&format!("It was saved by {}.", bitcraps_api::user_text::line(version)))?;
         }
-        if summary.exit_code() != verified.exit_code() {
-            print_line(
-                "The file does not record which of these events were requested, so they do not \
-                 change the exit code.",
-            )?;
-        }
         html.map(|path| files::write(path, files::Kind::Page, show::render(&outcome, &requested)))
             .transpose()?;
         let kept = |_| self.file.clone();
@@ -109,7 +101,7 @@ impl Replay {
         // Another version's nodes send other bytes, which says nothing about determinism.
         let is_comparable = version == bitcraps_sim::VERSION;
         let differs = is_comparable && check.is_some() && check == saved.check && !is_same;
-        Ok(if differs { Check::Determinism.exit_code() } else { verified.exit_code() })
+        Ok(if differs { Check::Determinism.exit_code() } else { summary.exit_code() })
     }
 }
 
@@ -133,7 +125,7 @@ fn requested_of(saved: &RecordedRun, report: &RunReport) -> Requested {
     }
     // A failed run only has to stop failing: shrinking removes what was requested of it.
     if saved.check.is_some() {
-        return Requested::nothing();
+        return Requested { only_checks: true, ..Requested::nothing() };
     }
     let mut requested = Requested::inferred(std::slice::from_ref(report));
     if requested.among_drawn.is_none() {

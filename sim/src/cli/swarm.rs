@@ -16,7 +16,7 @@ use bitcraps_sim::swarm;
 use bitcraps_sim::verdict::Requested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds, shard, warn_of_share, warn_of_size};
+use super::flags::{RunFlags, seeds, shard, warn_of_size};
 use super::junit::Junit;
 use super::progress::Progress;
 use super::results::{Results, failure_name};
@@ -79,7 +79,6 @@ impl Swarm {
         let swarm = shard.up_to(self.seeds.1);
         let mut options = self.flags.resolve()?;
         options.draw |= options.profile.is_none() && self.flags.file().is_none();
-        let options = options.with_newest_rules();
         let config = |seed| options.config(seed).with_context(|| format!("seed {seed}"));
         swarm.seeds().take(CHECKED_SEEDS).try_for_each(|seed| config(seed).map(drop))?;
         config(self.seeds.0).iter().for_each(warn_of_size);
@@ -114,7 +113,6 @@ impl Swarm {
         let seeds = swarm.seeds().take_while(|seed| lock(&session).start(*seed));
         let run = |seed| {
             let config = config(seed)?;
-            warn_of_share(&options, &config);
             let outcome = config.run();
             lock(&session).finish(outcome)
         };

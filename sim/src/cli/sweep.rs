@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use anyhow::ensure;
-use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::beacon::generation::MEMBERS;
+use bitcraps_sim::config::DiceKeySource;
 use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::scenario::NetworkOptions;
@@ -14,7 +15,7 @@ use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
 use bitcraps_sim::tested::Tested;
 use clap::Args;
 
-use super::flags::{RunFlags, seeds, warn_of_share, warn_of_size};
+use super::flags::{RunFlags, seeds, warn_of_size};
 use super::junit::{Junit, Suite};
 use super::progress::Progress;
 use super::{files, print, print_line};
@@ -102,7 +103,6 @@ impl Sweep {
         let run = |(index, seed): (usize, u64)| {
             let options = &varied[index].1;
             let config = options.config(seed)?;
-            warn_of_share(options, &config);
             let outcome = config.run();
             if let Some(failure) = FailedRun::of(&outcome) {
                 let path = self.kept(varied[index].0, seed);
@@ -157,17 +157,12 @@ impl Sweep {
     }
 }
 
-/// Selects the newest rules, unless one value needs rules 1. Then all values get those, so that the
-/// measurements are comparable.
+/// Gives all values a dealt dice key, and so rules 1, if one needs it. The measurements are then
+/// comparable.
 fn with_common_rules(mut varied: Vec<(f64, NetworkOptions)>) -> Vec<(f64, NetworkOptions)> {
-    let newest = |options: &NetworkOptions| options.clone().with_newest_rules();
-    let has_choice = |options: &NetworkOptions| newest(options).rules != options.rules;
-    let all_have_choice = varied.iter().all(|(_, options)| has_choice(options));
-    for (_, options) in &mut varied {
-        if all_have_choice {
-            *options = newest(options);
-        } else if has_choice(options) {
-            options.rules = Some(rules::FIRST);
+    if varied.iter().any(|(_, options)| options.nodes.map(usize::from) > Some(MEMBERS)) {
+        for (_, options) in &mut varied {
+            options.dice_key = Some(DiceKeySource::Dealer);
         }
     }
     varied
@@ -199,6 +194,8 @@ fn table(sweep: &sweep::Sweep) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::chain::rules;
+
     use super::*;
 
     #[test]

@@ -45,7 +45,7 @@ pub struct Config {
     pub stand_in: bool,
     #[serde(default)]
     pub flaws: Vec<String>,
-    #[serde(default)]
+    #[serde(default = "crate::config::json::stored_dice_key")]
     pub dice_key: DiceKeySource,
     #[serde(default)]
     pub snapshot_blocks: u64,
@@ -285,10 +285,6 @@ impl From<PartialConfig> for Partial {
 impl Partial {
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         PartialConfig::from_json(text).map(Self::from)
-    }
-
-    pub fn warnings(&self) -> Vec<String> {
-        self.file.warnings()
     }
 
     pub fn digest(&self) -> Option<&str> {

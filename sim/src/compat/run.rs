@@ -44,7 +44,8 @@ conversions! {
     Report, RunReport, config;
     digest, violation, events, simulated_us, real_us, traffic, views, gossip, tally,
     counters, followed, liveness, changed, timing;
-    version: None, steady_play: None, ineffective_faults: Vec::new(), diagnosis: Default::default()
+    version: None, steady_play: None, ineffective_faults: Vec::new(),
+    idle_faults: Default::default(), diagnosis: Default::default()
 }
 
 #[doc(hidden)]

@@ -189,11 +189,6 @@ impl Options {
         self.upgraded().requested()
     }
 
-    #[must_use]
-    pub fn with_newest_rules(self) -> Self {
-        NetworkOptions::from(self).with_newest_rules().into()
-    }
-
     pub fn with_default_workload(self) -> anyhow::Result<Self> {
         NetworkOptions::from(self).with_default_workload().map(Self::from)
     }

@@ -27,9 +27,15 @@ impl Serialize for RunConfig {
 impl<'de> Deserialize<'de> for RunConfig {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut config = Fields::deserialize(deserializer)?;
+        config.flaws.retain(|name| !Script::is_retired(name));
         config.separate_flaws();
         Ok(config)
     }
+}
+
+/// The dice key of runs that were stored by 0.1.0 without this field.
+pub(crate) const fn stored_dice_key() -> DiceKeySource {
+    DiceKeySource::Dealer
 }
 
 #[derive(Serialize, Deserialize)]
@@ -68,7 +74,7 @@ struct Fields {
     scripts: BTreeSet<Script>,
     #[serde(skip)]
     given_order: crate::compat::names::GivenOrder,
-    #[serde(default)]
+    #[serde(default = "stored_dice_key")]
     dice_key: DiceKeySource,
     #[serde(default)]
     snapshot_blocks: u64,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use bitcraps_api::parse_error::describe;
 use bitcraps_api::saved_text::{scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
@@ -12,8 +12,8 @@ use serde::de::{self, IgnoredAny, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use super::RunConfig;
 use super::size::JsonSize;
+use super::{RunConfig, Script};
 use crate::scenario::KEYS;
 use crate::verdict::Requested;
 
@@ -35,14 +35,13 @@ pub struct PartialConfig {
     digest: Option<String>,
     version: Option<String>,
     is_drawn: bool,
-    text_warnings: Vec<String>,
 }
 
 impl PartialConfig {
     /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let (mut given, text_warnings) = parse(text)?;
+        let mut given = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
         let version = given["version"].as_str().map(str::to_owned);
         let is_drawn = digest.is_some() && may_be_drawn(&given);
@@ -52,38 +51,27 @@ impl PartialConfig {
         ensure!(given.is_object(), NOT_AN_OBJECT);
         super::rounding::check_integers(&given)?;
         convert_scalars(&mut given);
+        if let Some(Value::Array(scripts)) = given.get_mut("scripts") {
+            scripts.retain(|name| !name.as_str().is_some_and(Script::is_retired));
+        }
+        let defaults = if digest.is_some() { RunConfig::dealt() } else { RunConfig::default() };
         // A complete file from an earlier version must not get today's defaults for newer fields.
-        if let Ok(config) = RunConfig::deserialize(&given) {
-            return Ok(Self { config, given, digest, version, is_drawn, text_warnings });
+        let config = RunConfig::deserialize(&given).or_else(|_| complete(&given, &defaults))?;
+        check_fields(&given, &config)?;
+        let mut partial = Self { config, given, digest, version, is_drawn };
+        if !partial.fixes("/dice_key") {
+            partial.config.fit_dice_key();
         }
-        let mut whole = serde_json::to_value(RunConfig::default())?;
-        for (name, value) in given.as_object().into_iter().flatten() {
-            match value.as_object().filter(|_| SECTIONS.contains(&name.as_str())) {
-                Some(fields) => fields.iter().for_each(|(key, it)| whole[name][key] = it.clone()),
-                None => whole[name] = value.clone(),
-            }
+        if !partial.fixes("/rules") {
+            partial.config.fit_rules();
         }
-        if given.get("stabilises_ms").is_none() {
-            whole["stabilises_ms"] = whole["faulty_ms"].clone();
-        }
-        let config = serde_path_to_error::deserialize(whole).map_err(|error| {
-            anyhow!("{}: {}", error.path(), describe(error.inner()))
-                .context("invalid configuration")
-        })?;
-        Ok(Self { config, given, digest, version, is_drawn, text_warnings })
+        Ok(partial)
     }
 
-    /// Returns warnings about the parts of the file that are ambiguous or have no effect.
-    pub fn warnings(&self) -> Vec<String> {
-        let mut known = serde_json::to_value(&self.config).expect("a configuration is plain data");
-        if let Value::Object(fields) = &mut known {
-            for name in field_names() {
-                fields.entry(*name).or_insert(Value::Null);
-            }
-        }
-        let unknown = unknown_field(&self.given, &known);
-        let unknown = unknown.map(|path| format!("{path}: unknown field, ignored: remove it"));
-        self.text_warnings.iter().cloned().chain(unknown.map(|it| user_text::line(&it))).collect()
+    /// Whether the file decides the field at a JSON pointer. A recorded run decides all of them,
+    /// also those that its release did not have.
+    pub(super) fn fixes(&self, pointer: &str) -> bool {
+        self.digest.is_some() || self.sets(pointer)
     }
 
     /// Returns the digest of the recorded run, if the file is a report or a saved run.
@@ -113,6 +101,37 @@ impl PartialConfig {
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
     pub fn sets(&self, pointer: &str) -> bool {
         self.given.pointer(pointer).is_some()
+    }
+}
+
+/// Returns the configuration that has the `given` fields, and otherwise the `defaults`.
+fn complete(given: &Value, defaults: &RunConfig) -> anyhow::Result<RunConfig> {
+    let mut whole = serde_json::to_value(defaults)?;
+    for (name, value) in given.as_object().into_iter().flatten() {
+        match value.as_object().filter(|_| SECTIONS.contains(&name.as_str())) {
+            Some(fields) => fields.iter().for_each(|(key, it)| whole[name][key] = it.clone()),
+            None => whole[name] = value.clone(),
+        }
+    }
+    if given.get("stabilises_ms").is_none() {
+        whole["stabilises_ms"] = whole["faulty_ms"].clone();
+    }
+    serde_path_to_error::deserialize(whole).map_err(|error| {
+        anyhow!("{}: {}", error.path(), describe(error.inner())).context("invalid configuration")
+    })
+}
+
+/// Refuses a field that is `given`, but did not reach `config`.
+fn check_fields(given: &Value, config: &RunConfig) -> anyhow::Result<()> {
+    let mut known = serde_json::to_value(config)?;
+    if let Value::Object(fields) = &mut known {
+        for name in field_names() {
+            fields.entry(*name).or_insert(Value::Null);
+        }
+    }
+    match unknown_field(given, &known) {
+        Some(path) => bail!("{}: unknown field: remove it", user_text::line(&path)),
+        None => Ok(()),
     }
 }
 
@@ -170,46 +189,47 @@ struct Envelope<C, D = C> {
     vacuous: Vec<String>,
 }
 
-/// Parses JSON as people write it, and also returns the warnings about its text.
-fn parse(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
+/// Parses JSON as people write it.
+fn parse(text: &str) -> anyhow::Result<Value> {
     if text.len() > TEXT_BYTES {
         return parse_large(text);
     }
     let json = single_value(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
     let json = json.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
-    let mut warnings = Vec::new();
     let value = serde_json::from_slice(&json).map_err(|error| anyhow!(describe(&error)));
     let value: Value = value.context("this is not JSON")?;
     if let Some(fields) = value.as_object().filter(|it| it.contains_key("config")) {
-        warnings.extend(misplaced(fields.keys(), value["views"].is_number()));
+        check_beside_config(fields.keys(), value["views"].is_number())?;
     }
-    Ok((value, warnings))
+    Ok(value)
 }
 
-/// Returns a warning for each setting among the keys beside `config`. A report has `views` of its
-/// own, which is not a number.
-fn misplaced<'a>(keys: impl Iterator<Item = &'a String>, sets_views: bool) -> Vec<String> {
-    let warning = |key: &String| {
+/// Refuses a setting among the keys beside `config`. A report has `views` of its own, which is not a
+/// number.
+fn check_beside_config<'a>(
+    keys: impl Iterator<Item = &'a String>,
+    sets_views: bool,
+) -> anyhow::Result<()> {
+    for key in keys.filter(|key| *key != "views" || sets_views) {
         let option = key.replace('_', "-");
-        let advice = if field_names().contains(&key.as_str()) {
-            "set it inside \"config\"".to_owned()
-        } else {
-            format!("use --{}", KEYS.split(' ').find(|it| *it == option)?)
-        };
-        Some(format!("{key}: ignored beside \"config\": {advice}"))
-    };
-    keys.filter(|key| *key != "views" || sets_views).filter_map(warning).collect()
+        if field_names().contains(&key.as_str()) {
+            bail!("{key} has no effect beside \"config\": set it inside \"config\"");
+        } else if KEYS.split(' ').any(|known| known == option) {
+            bail!("{key} has no effect beside \"config\": remove it, and use --{option}");
+        }
+    }
+    Ok(())
 }
 
 /// Parses JSON that a program wrote. A [`Value`] takes dozens of times the size of its text, so
 /// only the configuration is kept, and only after its size and field names are checked.
-fn parse_large(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
+fn parse_large(text: &str) -> anyhow::Result<Value> {
     type Fields = BTreeMap<String, IgnoredAny>;
     let wrong = "this is not a configuration, report or saved run: check the file name";
     let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
     let is_nested = fields.contains_key("config");
-    let beside = misplaced(fields.keys(), false);
     if is_nested {
+        check_beside_config(fields.keys(), false)?;
         let sizes: Envelope<JsonSize> = serde_json::from_str(text).context(wrong)?;
         [sizes.config, sizes.digest, sizes.version].iter().try_for_each(JsonSize::check)?;
         fields = serde_json::from_str::<Envelope<Fields, IgnoredAny>>(text).context(wrong)?.config;
@@ -219,10 +239,10 @@ fn parse_large(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
     }
     if is_nested {
         let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
-        return Ok((serde_json::to_value(envelope)?, beside));
+        return Ok(serde_json::to_value(envelope)?);
     }
     serde_json::from_str::<JsonSize>(text)?.check()?;
-    Ok((serde_json::from_str(text).context("this is not JSON")?, Vec::new()))
+    serde_json::from_str(text).context("this is not JSON")
 }
 
 /// Returns the names of all fields of a configuration. Its JSON omits some while they are empty.
@@ -281,9 +301,9 @@ mod tests {
         let kept = json!({
             "config": {"nodes": 7}, "digest": "d", "version": null, "requested": null, "vacuous": []
         });
-        assert_eq!(parse(&saved).unwrap().0, kept);
+        assert_eq!(parse(&saved).unwrap(), kept);
         let padded = format!(r#"{{"nodes": 7{}}}"#, " ".repeat(TEXT_BYTES));
-        assert_eq!(parse(&padded).unwrap().0, json!({"nodes": 7}));
+        assert_eq!(parse(&padded).unwrap(), json!({"nodes": 7}));
         let other = format!(r#"{{"items": {items}}}"#);
         for wrong in [format!(r#"{{"config": {other}}}"#), other, items] {
             assert!(parse(&wrong).unwrap_err().to_string().ends_with("check the file name"));
@@ -325,16 +345,30 @@ mod tests {
         assert_eq!(ring.topology, crate::topology::Topology::Ring);
         let typed = PartialConfig::from_json(typed).unwrap();
         assert_eq!(typed.config, RunConfig::from_json(plain).unwrap());
-        assert_eq!(typed.warnings(), [""; 0]);
     }
 
     #[test]
-    fn parts_without_effect_cause_a_warning() {
-        let text = r#"{"nodes": 7, "disk": {"constant": {"micros": 7, "most": 9}}}"#;
-        let partial = PartialConfig::from_json(text).unwrap();
-        assert_eq!(partial.config.nodes, 7);
-        let [unknown] = &partial.warnings()[..] else { panic!("there is one") };
-        assert_eq!(unknown, "disk.constant.most: unknown field, ignored: remove it");
+    fn parts_without_effect_or_with_two_meanings_are_refused() {
+        for (text, advice) in [
+            (r#"{"disk": {"constant": {"micros": 7, "most": 9}}}"#, "disk.constant.most: unknown"),
+            (r#"{"config": {}, "seed": 9}"#, r#"set it inside "config""#),
+            (r#"{"config": {}, "rolls": 3}"#, "use --rolls"),
+            (r#"{"nodes": 5, "nodes": 7}"#, "repeated"),
+            (r#"{"faulty_ms": 5.000}"#, "5000"),
+        ] {
+            let error = format!("{:#}", PartialConfig::from_json(text).unwrap_err());
+            assert!(error.contains(advice), "{text}: {error}");
+        }
+        let large = format!(r#"{{"config": {{}}, "seed": 9{}}}"#, " ".repeat(TEXT_BYTES));
+        assert!(parse(&large).unwrap_err().to_string().starts_with("seed has no effect"));
+    }
+
+    #[test]
+    fn a_retired_script_is_dropped() {
+        for key in ["flaws", "scripts"] {
+            let text = json!({key: ["older-rules", "named-rules"]}).to_string();
+            assert_eq!(RunConfig::from_json(&text).unwrap().scripts, [Script::OlderRules].into());
+        }
     }
 
     #[test]
@@ -342,8 +376,7 @@ mod tests {
         let text = r#"{"scaled": [], "scripts": ["Rollback"]}"#;
         for text in [text.to_owned(), text.to_owned() + &" ".repeat(TEXT_BYTES)] {
             let partial = PartialConfig::from_json(&text).unwrap();
-            assert_eq!(partial.config.scripts, [crate::config::Script::Rollback].into());
-            assert_eq!(partial.warnings(), [""; 0]);
+            assert_eq!(partial.config.scripts, [Script::Rollback].into());
         }
     }
 

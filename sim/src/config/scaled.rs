@@ -78,8 +78,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn scaled_limits_are_reached() {
-        let mut config =
-            RunConfig { faulty_ms: 5_000, stabilises_ms: 3_000, ..RunConfig::default() };
+        let mut config = RunConfig { faulty_ms: 5_000, stabilises_ms: 3_000, ..RunConfig::dealt() };
         config.link.clear = true;
         config.rules = Some(3);
         config.stand_in = true;

@@ -1,7 +1,7 @@
 //! Scripts: faults and attacks that are triggered by the state of a run, not by its clock.
 //!
-//! They must not make a run fail. A script does nothing in a network that lacks the nodes it needs,
-//! except those of calm runs, which refuse it.
+//! They must not make a run fail. A script does nothing in a drawn network that lacks the nodes it
+//! needs. Options that name it for such a network are refused.
 
 use std::fmt;
 
@@ -49,13 +49,16 @@ pub enum Script {
     OlderRules,
     /// Hostile founders announce another release to each peer
     FalseGreetings,
-    /// Honest founders accept no other first rules, as with `bitcraps node --first-rules`
-    NamedRules,
     /// Instead of faults and a workload, measures the rolls while leaders use up the view timeout
     SlowLeaders,
 }
 
 impl Script {
+    /// Whether this is a name that was stored by 0.7.0 and 0.8.0, for what all founders now do.
+    pub(crate) fn is_retired(name: &str) -> bool {
+        name == "named-rules"
+    }
+
     /// Whether it makes f consecutive leaders hostile, and chooses their strategy itself.
     pub(crate) const fn has_hostile_leaders(self) -> bool {
         matches!(self, Self::FailingLeaders | Self::SlowLeaders)

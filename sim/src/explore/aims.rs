@@ -73,8 +73,7 @@ mod tests {
 
     /// Reports of these seeds that have settled a roll and reached nothing else.
     fn reports(seeds: impl Iterator<Item = u64>) -> Vec<RunReport> {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let mut report = config.run().report;
         report.tally.rolls[5] = 1;
         seeds.map(|seed| RunReport { config: RunConfig::drawn(seed), ..report.clone() }).collect()

@@ -66,7 +66,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn only_a_large_swarm_is_compared() {
-        let config = RunConfig { faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::dealt() };
         let mut report = config.run().report;
         assert_eq!(regressions(&[&report; RUNS]), [""; 0]);
         report.timing.to_final.p50_us = 401_000;

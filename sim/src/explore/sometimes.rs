@@ -251,8 +251,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn large_swarm_missing_a_coverage_goal_is_vacuous() {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let mut report = config.run().report;
         report.counters = states().map(|name| (name.to_owned(), 1)).collect();
         report.followed = adversary::playable().map(|it| (it.name.to_owned(), 1)).collect();

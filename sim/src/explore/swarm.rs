@@ -157,6 +157,9 @@ impl Summary {
                 summary.failed.insert(u64::MAX, Check::FairDice);
             }
         }
+        if requested.only_checks {
+            summary.without_workload = 0;
+        }
         summary.vacuous = requested.unmet(reports);
         let drawn: Vec<&RunReport> = reports.iter().filter(|it| it.is_drawn()).collect();
         let slow_recovery = run::recovery_regression(drawn.iter().copied());
@@ -196,24 +199,23 @@ impl Summary {
         }
     }
 
-    /// Returns the verdict. It is also incomplete, but with exit code 0, if no run has played the
-    /// game.
+    /// Returns the verdict. It is incomplete if something was never tested, or if no run has played
+    /// the game.
     pub fn verdict(&self) -> Verdict {
         if !self.failed.is_empty() {
             Verdict::Violated
-        } else if self.exit_code() != 0 || self.without_workload == self.runs {
+        } else if !self.vacuous.is_empty() || self.without_workload == self.runs {
             Verdict::Incomplete
         } else {
             Verdict::Passed
         }
     }
 
-    /// Returns the exit code: that of the first failure, 14 if something was never tested or there
-    /// is no run, or 0.
+    /// Returns the exit code: that of the first failure, 14 if the verdict is incomplete, or 0.
     pub fn exit_code(&self) -> u8 {
         match self.failed.values().next() {
             Some(check) => check.exit_code(),
-            None if self.vacuous.is_empty() && self.runs > 0 => 0,
+            None if self.verdict() == Verdict::Passed => 0,
             None => Check::Vacuous.exit_code(),
         }
     }
@@ -316,8 +318,7 @@ mod tests {
 
     #[test]
     fn dice_that_only_a_hostile_leader_loads_are_noticed() {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let mut report = config.run().report;
         report.tally.faces = vec![1_000; 36];
         report.tally.faces_of_hostile = vec![30; 36];
@@ -330,8 +331,7 @@ mod tests {
 
     #[test]
     fn merging_drops_only_identical_runs() {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let passed = config.run().report;
         let violation =
             Violation { at: 0, check: Check::Dice, place: None, message: String::new() };
@@ -342,9 +342,12 @@ mod tests {
     }
 
     #[test]
-    fn no_run_is_not_a_pass() {
-        let summary = summary(&[]);
-        assert_eq!((summary.verdict(), summary.exit_code()), (Verdict::Incomplete, 14));
+    fn no_run_or_no_roll_is_not_a_pass() {
+        let idle = Summary { runs: 2, without_workload: 2, ..Summary::default() };
+        assert_eq!(Summary { runs: 3, ..idle.clone() }.exit_code(), 0);
+        for summary in [summary(&[]), idle] {
+            assert_eq!((summary.verdict(), summary.exit_code()), (Verdict::Incomplete, 14));
+        }
     }
 
     #[test]
@@ -363,7 +366,7 @@ mod tests {
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn shards_merge_to_the_same_summary_as_one_run() {
         let config = |seed| {
-            let config = RunConfig { seed, ..RunConfig::default() };
+            let config = RunConfig { seed, ..RunConfig::dealt() };
             RunConfig { faulty_ms: 300, stabilises_ms: 300, blocks: 1, ..config }
         };
         let swarm = |shard, jobs| Swarm { first: 1, last: 6, shard, jobs, budget: None };

@@ -111,7 +111,8 @@ fn network(choices: &mut Choices<'_>) -> RunConfig {
         faulty_ms: FAULTY_MS,
         stabilises_ms: FAULTY_MS,
         blocks: 2,
-        ..RunConfig::default()
+        // Inputs that name no rules are those of the corpus for rules 1.
+        ..RunConfig::dealt()
     };
     match choices.below(4) {
         1 if config.tolerated() > 0 => config.faults.wipes = 1,

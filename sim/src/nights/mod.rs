@@ -37,6 +37,9 @@ pub struct GameReport {
     pub log: Vec<String>,
 }
 
+/// The counter of games that end without a result to check.
+pub const LOST: &str = "tournament lost with its rolls and its state";
+
 /// The counters that a few hundred games must reach.
 pub const GOALS: &[&str] = &[
     "usual game",

@@ -132,8 +132,7 @@ impl Network {
             let setup = Setup::new(genesis, keypair, proof, seed);
             let setup = Setup { past: storage.journal_state, ..setup };
             let node = Node::simulated(setup, &self.simulation, self.now, storage.journal);
-            let mut node = node.expect("a node starts from its own journal");
-            node.begin_with_newest_rules();
+            let node = node.expect("a node starts from its own journal");
             Process::Full(Box::new(node))
         });
         self.deliver(index, Event::WallClock { unix_ms: self.unix_ms() });

@@ -199,7 +199,7 @@ impl Game {
     /// Compares the host's, the guests' and the exported results with the oracle's.
     pub(super) fn check_results(&mut self) -> Result<(), Violation> {
         let Some(truth) = self.true_record().filter(|record| record.is_final()).cloned() else {
-            self.count("tournament lost with its rolls and its state");
+            self.count(super::LOST);
             return Ok(());
         };
         let wrong = |message| self.failure(Check::Prediction, HOST, message);

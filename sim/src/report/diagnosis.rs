@@ -85,7 +85,6 @@ pub(crate) struct Collector {
     dice_wait: Option<OpenPause>,
     script: Vec<ScriptEvent>,
     first_block: Option<Time>,
-    oldest_announced: Option<u32>,
     operator_steps: BTreeMap<String, u64>,
 }
 
@@ -100,9 +99,6 @@ impl Collector {
     /// Counts a sound node's diagnostic.
     pub(crate) fn record(&mut self, now: Time, node: &Node, diagnostic: &Diagnostic) {
         *self.counts.entry((diagnostic.kind(), diagnostic.reason())).or_default() += 1;
-        if let Diagnostic::OlderRelease { rules, .. } = *diagnostic {
-            self.oldest_announced = Some(self.oldest_announced.map_or(rules, |it| it.min(rules)));
-        }
         if let Diagnostic::ViewFailed { waited, .. } = diagnostic
             && node.header().view >= self.newest.0
         {
@@ -114,11 +110,6 @@ impl Collector {
 
     pub(crate) fn has_counted(&self, kind: &'static str, reason: &'static str) -> bool {
         self.counts.contains_key(&(kind, reason))
-    }
-
-    /// The oldest rules for which a sound node has reported a validator's greeting.
-    pub(crate) const fn oldest_announced(&self) -> Option<u32> {
-        self.oldest_announced
     }
 
     /// Notes a final block. Returns whether it is the first.

@@ -12,7 +12,6 @@ use serde::Serialize;
 use crate::config::{DiceKeySource, RunConfig};
 use crate::oracle::Model;
 use crate::run::RunReport;
-use crate::scenario::dealer_flaw;
 
 /// The counters of final blocks under each version of the rules, from the first on.
 const RULES_COUNTERS: [&str; rules::NEWEST as usize] = [
@@ -146,12 +145,12 @@ fn reason(config: &RunConfig, first_rules: Option<u32>) -> Option<String> {
         format!("later rules generate a dice key, which at most {MEMBERS} validators can do")
     } else if config.upgrade_ms.is_some() {
         "an upgrade has to start from them".to_owned()
-    } else if let Some(flaw) = dealer_flaw(&config.flaws) {
+    } else if let Some(flaw) = config.dealer_flaw() {
         format!("the flaw {flaw} is in a dealt dice key, which only rules 1 use")
     } else if config.dice_key == DiceKeySource::Dealer {
         "the configuration has a dealt dice key, which only rules 1 use, and no `rules`".to_owned()
     } else {
-        "the configuration has no `rules`".to_owned()
+        "the configuration was saved without `rules`".to_owned()
     })
 }
 

@@ -1,6 +1,7 @@
 //! Validity of a run beyond its checks: whether the requested events happened, and whether a
 //! violation is to be expected.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -18,14 +19,17 @@ const DRAWN_RUNS: usize = 50;
 /// Expected number of frame faults at or above which it is an error if none happened.
 const EXPECTED: u64 = 50;
 
+/// The counter of runs in which honest founders have refused a proposal of older first rules.
+pub(crate) const OLDER_RULES_REFUSED: &str = "older first rules refused";
+
 /// The result of one or more runs, from best to worst; see
 /// [`Summary::verdict`](crate::swarm::Summary::verdict).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Verdict {
-    /// No check failed, the game was played, and the [`Requested`] events happened. Single faults
-    /// without effect are among the [warnings](RunReport::warnings).
+    /// No check failed, the game was played, and the [`Requested`] events happened. Faults
+    /// that did less than was asked are among the [warnings](RunReport::warnings).
     Passed,
     /// No check failed, but something was not tested.
     Incomplete,
@@ -58,6 +62,23 @@ pub struct Requested {
     pub exclusions: u16,
     /// Number of settled rolls.
     pub rolls: u32,
+    /// Whether hostile validators were requested in addition to drawn configurations.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub attacks_among_drawn: bool,
+    /// Whether not even a roll is needed, as for a saved failure, which only has to stop failing.
+    #[serde(skip)]
+    pub only_checks: bool,
+}
+
+/// The configured faults that never acted in a run. Its
+/// [`ineffective_faults`](RunReport::ineffective_faults) give the reasons.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct IdleFaults {
+    /// The first hundred such faults of the timeline.
+    pub scripted: Vec<String>,
+    /// The kinds of random faults of which none acted.
+    pub kinds: Vec<String>,
 }
 
 /// Computes a number from a report.
@@ -93,15 +114,53 @@ impl Requested {
     /// or the first change, exclusion or roll that is missing.
     pub fn unmet(&self, reports: &[RunReport]) -> Vec<String> {
         let mut missing = Vec::new();
+        if self.only_checks {
+            return missing;
+        }
         // A violation ends a run early.
         if !reports.is_empty() && reports.iter().all(|report| report.violation.is_none()) {
             missing.extend(self.missing_timed_faults(reports));
             missing.extend(self.missing_play(reports));
+            missing.extend(self.missing_attack(reports));
+            missing.extend(self.faults_idle_in_all(reports));
         }
         if self.among_drawn.is_none() || reports.len() >= DRAWN_RUNS {
             missing.extend(missing_frame_faults(reports));
         }
+        let mut seen = BTreeSet::new();
+        missing.retain(|name| seen.insert(name.clone()));
         missing
+    }
+
+    /// Names the attack that is missing, if hostile validators with drawn strategies never acted.
+    /// Those without a strategy act by their silence, or by a script.
+    fn missing_attack(&self, reports: &[RunReport]) -> Option<String> {
+        let is_idle = |report: &RunReport| {
+            let RunConfig { byzantine, strategies, .. } = &report.config;
+            *byzantine > 0
+                && !strategies.is_empty()
+                && !strategies.iter().any(|name| report.followed.contains_key(name))
+                && !report.counters.contains_key(OLDER_RULES_REFUSED)
+        };
+        // Named strategies are reported one by one.
+        let is_requested =
+            self.strategies.is_empty() && (self.among_drawn.is_none() || self.attacks_among_drawn);
+        (is_requested && reports.iter().all(is_idle))
+            .then(|| "an attack of a hostile validator".to_owned())
+    }
+
+    /// Returns the requested faults that acted in no run.
+    fn faults_idle_in_all(&self, reports: &[RunReport]) -> Vec<String> {
+        let Some((first, rest)) = reports.split_first() else { return Vec::new() };
+        let IdleFaults { scripted, kinds } = &first.idle_faults;
+        let scripted = scripted
+            .iter()
+            .filter(|name| rest.iter().all(|other| other.idle_faults.scripted.contains(name)));
+        let kinds = kinds.iter().filter(|name| {
+            self.among_drawn.is_none()
+                && rest.iter().all(|other| other.idle_faults.kinds.contains(name))
+        });
+        scripted.chain(kinds).cloned().collect()
     }
 
     fn missing_timed_faults(&self, reports: &[RunReport]) -> Vec<String> {
@@ -243,8 +302,7 @@ mod tests {
     use super::*;
 
     fn report() -> RunReport {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         config.run().report
     }
 
@@ -259,6 +317,24 @@ mod tests {
         assert_eq!(missing(Some(Faults::default()), 1), [""; 0]);
         assert_eq!(missing(Some(Faults::default()), DRAWN_RUNS), ["crash"]);
         assert_eq!(missing(Some(Faults { cuts: 1, ..Faults::default() }), 1), ["partition"]);
+    }
+
+    #[test]
+    fn hostile_validators_and_faults_must_act_in_some_run() {
+        let active = report();
+        let mut idle = active.clone();
+        (idle.config.byzantine, idle.config.strategies) = (1, vec!["censor".to_owned()]);
+        idle.idle_faults = IdleFaults { scripted: vec!["wipe".into()], kinds: vec!["loss".into()] };
+        let (attack, drawn) = ("an attack of a hostile validator", Requested::nothing());
+        for (requested, expected) in [
+            (Requested::default(), &[attack, "wipe", "loss"][..]),
+            (drawn.clone(), &["wipe"]),
+            (Requested { attacks_among_drawn: true, ..drawn }, &[attack, "wipe"]),
+            (Requested { only_checks: true, ..Requested::default() }, &[]),
+        ] {
+            assert_eq!(requested.unmet(std::slice::from_ref(&idle)), expected);
+            assert_eq!(requested.unmet(&[idle.clone(), active.clone()]), [""; 0]);
+        }
     }
 
     #[test]

@@ -443,7 +443,7 @@ mod tests {
     fn validators_change_while_players_play() {
         let (mut runs, mut ended) = (0, 0);
         for seed in bitcraps_protocol::testing::sampling::sample(1..=6, 3) {
-            let config = RunConfig { seed, players: 3, changes: 2, ..RunConfig::default() };
+            let config = RunConfig { seed, players: 3, changes: 2, ..RunConfig::dealt() };
             let report = config.run().report;
             assert_eq!((&report.violation, report.changed.len()), (&None, 2), "seed {seed}");
             runs += 1;

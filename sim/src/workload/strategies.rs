@@ -135,7 +135,7 @@ mod tests {
             faulty_ms: 1,
             stabilises_ms: 1,
             blocks: 1,
-            ..RunConfig::default()
+            ..RunConfig::dealt()
         }
     }
 

@@ -149,7 +149,7 @@ mod tests {
 
     fn world() -> World {
         let mut world = World::create(
-            RunConfig { players: 1, light: 1, ..RunConfig::default() },
+            RunConfig { players: 1, light: 1, ..RunConfig::dealt() },
             None,
             Extensions::default(),
         );

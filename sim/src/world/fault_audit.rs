@@ -5,9 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::World;
 use crate::config::RunConfig;
 use crate::decision::TimedFault;
+use crate::verdict::IdleFaults;
 
 /// Maximum number of timed faults that a report describes. The others are counted.
 const MAX_DESCRIBED: usize = 5;
+
+/// Maximum number of scripted faults that a report lists as idle.
+const MAX_IDLE: usize = 100;
+
+/// Tells whether a fault is of one kind.
+type IsKind = fn(&TimedFault) -> bool;
 
 /// The effects of the timed faults so far. Faults are identified by their index in the plan.
 #[derive(Debug, Default)]
@@ -18,6 +25,8 @@ pub(super) struct FaultAudit {
     cuts: BTreeMap<u16, usize>,
     /// The ineffective faults, each with the end of a sentence that explains it.
     findings: BTreeMap<usize, &'static str>,
+    /// Those of them that acted, but ended early.
+    shortened: BTreeSet<usize>,
     /// The end of the fault phase, in microseconds.
     end_us: u64,
 }
@@ -91,37 +100,66 @@ impl World {
                 && self.running_life(node).is_some()
             {
                 self.fault_audit.findings.insert(index, "ended early, with an overlapping fault");
+                self.fault_audit.shortened.insert(index);
             }
         }
     }
 
-    /// Describes the ineffective faults of a complete run. Those that the seed draws were not
-    /// requested, and are left out.
-    pub(crate) fn ineffective_faults(&self) -> Vec<String> {
+    /// Describes the ineffective faults of a complete run, and names those that never acted. Those
+    /// that the seed draws were not requested, and are left out.
+    pub(crate) fn ineffective_faults(&self) -> (Vec<String>, IdleFaults) {
         let config = &self.run_config;
         if let Some(script) = config.calm_script() {
             let is_timed =
                 config.faulty_ms != RunConfig::default().faulty_ms && !script.has_hostile_leaders();
             let finding = format!("--until had no effect: the script {script} has no fault phase");
-            return Vec::from_iter(is_timed.then_some(finding));
+            return (Vec::from_iter(is_timed.then_some(finding)), IdleFaults::default());
         }
         let drawn = RunConfig::drawn(config.seed);
         if (config.faults, &config.timeline, config.absent_ms, config.upgrade_ms)
             == (drawn.faults, &drawn.timeline, drawn.absent_ms, drawn.upgrade_ms)
         {
-            return Vec::new();
+            return Default::default();
         }
         let findings = &self.fault_audit.findings;
-        let described = findings.iter().take(MAX_DESCRIBED).map(|(index, finding)| {
-            let (at, fault) = &self.timed[*index];
-            format!("{} at {:.3} s {finding}", subject(fault), *at as f64 / 1e6)
-        });
+        let described = findings.iter().take(MAX_DESCRIBED);
+        let described =
+            described.map(|(index, finding)| format!("{} {finding}", subject(&self.timed[*index])));
         let others = findings.len().saturating_sub(MAX_DESCRIBED);
         let others = (others > 0).then(|| format!("further faults without effect: {others}"));
-        described.chain(others).chain(self.ineffective_options().map(str::to_owned)).collect()
+        let options = self.ineffective_options().map(|(_, finding)| finding.to_owned());
+        (described.chain(others).chain(options).collect(), self.idle_faults())
     }
 
-    fn ineffective_options(&self) -> impl Iterator<Item = &'static str> {
+    fn idle_faults(&self) -> IdleFaults {
+        let FaultAudit { findings, shortened, .. } = &self.fault_audit;
+        let is_idle = |index: &usize| {
+            let is_end = matches!(self.timed[*index].1, TimedFault::Restart { .. });
+            findings.contains_key(index) && !shortened.contains(index) && !is_end
+        };
+        let idle = findings.keys().filter(|index| is_idle(index)).map(|index| &self.timed[*index]);
+        let scripted = idle.filter(|fault| self.run_config.timeline.contains(fault));
+        let faults = self.run_config.faults;
+        let counted: [(&str, u16, IsKind); 3] = [
+            ("partition", faults.cuts, |it| matches!(it, TimedFault::Cut { .. })),
+            ("full disk", faults.full_disks, |it| matches!(it, TimedFault::Full { .. })),
+            ("unreadable disk", faults.unreadable_disks, |it| {
+                matches!(it, TimedFault::Unreadable { .. })
+            }),
+        ];
+        let counted = counted.into_iter().filter(|(_, count, is_kind)| {
+            let mut planned = (0..self.timed.len()).filter(|index| is_kind(&self.timed[*index].1));
+            *count > 0 && planned.all(|index| is_idle(&index))
+        });
+        let others = self.ineffective_options().filter_map(|(kind, _)| kind);
+        IdleFaults {
+            scripted: scripted.take(MAX_IDLE).map(subject).collect(),
+            kinds: counted.map(|(kind, ..)| kind).chain(others).map(str::to_owned).collect(),
+        }
+    }
+
+    /// Returns each finding about an option, with the kind of fault if that never acted.
+    fn ineffective_options(&self) -> impl Iterator<Item = (Option<&'static str>, &'static str)> {
         let RunConfig { faults, absent_ms, upgrade_ms, .. } = self.run_config;
         let traffic = self.network.traffic;
         let end_ms = self.fault_audit.end_us / 1_000;
@@ -130,37 +168,50 @@ impl World {
         let findings = [
             (
                 upgrade_ms.is_some_and(|ms| ms >= end_ms),
+                None,
                 "the upgrade lies after the fault phase, so it was made without faults: raise --until",
             ),
-            (absent_ms > end_ms, "the absence ended early, with the fault phase: raise --until"),
+            (
+                absent_ms > end_ms,
+                None,
+                "the absence ended early, with the fault phase: raise --until",
+            ),
             (
                 faults.loss_ppm.max(faults.burst_ppm) > 0 && traffic.lost + traffic.resent == 0,
+                Some("frame lost"),
                 "no frame was lost: raise the rate or --until",
             ),
             (
                 faults.duplicate_ppm > 0 && traffic.duplicated == 0,
+                Some("frame duplicated"),
                 "no frame was duplicated: use --datagram, and raise the rate or --until",
             ),
             (
                 faults.delay_ppm > 0 && (traffic.delayed == 0 || faults.delay_most_ms == 0),
+                Some("frame delayed"),
                 "no frame was delayed: raise the rate, faults.delay_most_ms or --until",
             ),
             (
                 faults.restarts_at_milestones && never("restarted at a milestone"),
+                Some("restart at a milestone"),
                 "no node restarted at a milestone: raise --until",
             ),
             (
                 plans(|it| matches!(it, TimedFault::Crash { lied: 1.., .. })) && never("disk lied"),
+                Some("disk lied"),
                 "no disk lost a durable record",
             ),
             (
                 plans(|it| matches!(it, TimedFault::Rot { .. }))
                     && never("damaged journal refused")
                     && never("read error"),
+                Some("damaged journal refused"),
                 "no node read a corrupted record",
             ),
         ];
-        findings.into_iter().filter_map(|(applies, finding)| applies.then_some(finding))
+        findings
+            .into_iter()
+            .filter_map(|(applies, kind, finding)| applies.then_some((kind, finding)))
     }
 
     /// Concludes a node's disk fault, which has acted if it stopped the process that it began in.
@@ -226,7 +277,8 @@ fn lasting_outages(config: &RunConfig) -> BTreeMap<u16, u64> {
     outages
 }
 
-fn subject(fault: &TimedFault) -> String {
+fn subject((at, fault): &(u64, TimedFault)) -> String {
+    let at = format!("at {:.3} s", *at as f64 / 1e6);
     let (noun, node) = match fault {
         TimedFault::Crash { place, .. } => ("crash", place),
         TimedFault::Wipe { place } => ("wipe", place),
@@ -235,7 +287,7 @@ fn subject(fault: &TimedFault) -> String {
         TimedFault::Rot { place, .. } => ("corrupted record", place),
         TimedFault::Restart { place } => ("restart", place),
         TimedFault::Jump { place, .. } => ("clock jump", place),
-        TimedFault::Cut { .. } | TimedFault::Heal { .. } => return "the partition".to_owned(),
+        TimedFault::Cut { .. } | TimedFault::Heal { .. } => return format!("the partition {at}"),
     };
-    format!("the {noun} of node {node}")
+    format!("the {noun} of node {node} {at}")
 }

@@ -5,11 +5,11 @@ use bitcraps_protocol::beacon::generation::MEMBERS;
 
 use super::World;
 use crate::checks::Check;
-use crate::config::Script;
+use crate::verdict::OLDER_RULES_REFUSED;
 
 impl World {
-    /// Checks a sound node that has finalized a block, if it is the first to do so. Older rules need
-    /// a founder that was reported for announcing them.
+    /// Checks a sound node that has finalized a block, if it is the first to do so. No greeting or
+    /// proposal of a hostile founder excuses older rules.
     pub(super) fn check_first_rules(&mut self, index: usize) {
         let Some(rules) = self.node(index).map(|node| node.state().rules()) else { return };
         let (config, wanted) = (&self.run_config, self.owners.first_rules);
@@ -18,15 +18,11 @@ impl World {
         if !self.diagnosis.note_first_block(self.now) || !applies {
             return;
         }
-        let announced =
-            self.diagnosis.oldest_announced().filter(|_| !config.has_script(Script::NamedRules));
-        if rules < announced.unwrap_or(wanted) {
+        if rules < wanted {
             let message = format!("the network starts with rules {rules} instead of {wanted}");
             self.violate(Check::Client, index, message);
-        } else if rules < wanted {
-            self.count("first rules lowered by a greeting");
         } else if self.diagnosis.has_counted("block_rejected", "unwanted_rules") {
-            self.count("older first rules refused");
+            self.count(OLDER_RULES_REFUSED);
         }
     }
 }

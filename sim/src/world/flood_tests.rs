@@ -47,7 +47,7 @@ impl Flooded {
             scaled: [Scaled::Capacities].into(),
             faulty_ms: 86_400_000,
             stabilises_ms: 86_400_000,
-            ..RunConfig::default()
+            ..RunConfig::dealt()
         };
         (config.link.clear, config.link.latency) = (true, Latency::Constant { micros: 5_000 });
         let mut world = World::create(config, None, Extensions::default());

@@ -139,7 +139,7 @@ mod tests {
     fn relay_is_the_only_path_and_honest_nodes_are_connected() {
         for seed in 0..50 {
             let (players, light, relays) = (5, 3, 1);
-            let config = RunConfig { seed, players, light, relays, ..RunConfig::default() };
+            let config = RunConfig { seed, players, light, relays, ..RunConfig::dealt() };
             let config = RunConfig { private: true, byzantine: 1, ..config };
             let roles = Roles::draw(&config, &root(seed));
             let links = links(&config, &roles, &root(seed));

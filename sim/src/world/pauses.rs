@@ -25,8 +25,7 @@ pub(super) const GOSSIP_REPAIR: Duration = Duration::from_millis(500);
 /// The hops of a view: its proposal, and two rounds of votes through an aggregator.
 const VIEW_HOPS: u32 = 5;
 
-/// The views that may time out whoever leads them. False greetings can cost a new network as many
-/// (`protocol/docs/epochs.md`, G2 and G4).
+/// The views that may time out whoever leads them, such as those before all links are up.
 pub(super) const SPARE_VIEWS: u32 = 3;
 
 /// Watches the pauses of a run until its first other fault.

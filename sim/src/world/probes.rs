@@ -285,7 +285,7 @@ mod tests {
     /// Probes a network whose links and disks are `factor` times slower than the probe assumes.
     fn probe(factor: u64) -> Result<(), Check> {
         let config = |factor: u64| {
-            let mut config = RunConfig::default();
+            let mut config = RunConfig::dealt();
             config.link.latency = Latency::Constant { micros: 5_000 * factor };
             RunConfig { disk: Latency::Constant { micros: 0 }, ..config }
         };
@@ -307,7 +307,7 @@ mod tests {
     fn a_spectator_that_receives_no_chat_is_caught() {
         for is_cut_off in [false, true] {
             let mut world = World::create(
-                RunConfig { players: 6, light: 6, ..RunConfig::default() },
+                RunConfig { players: 6, light: 6, ..RunConfig::dealt() },
                 None,
                 Extensions::default(),
             );
@@ -328,7 +328,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn gossip_that_does_not_arrive_is_caught() {
-        let mut world = World::create(RunConfig::default(), None, Extensions::default());
+        let mut world = World::create(RunConfig::dealt(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
         world.is_playing = false;
         let core = (0..4).collect();

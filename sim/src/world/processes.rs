@@ -105,9 +105,8 @@ impl World {
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
-            if self.run_config.has_script(Script::NamedRules) {
-                node.require_first_rules(self.owners.first_rules);
-            } else {
+            // Otherwise the core's own default is under test.
+            if self.owners.first_rules != bitcraps_protocol::chain::rules::NEWEST {
                 node.begin_with_rules(self.owners.first_rules);
             }
             node.enable_diagnostics();

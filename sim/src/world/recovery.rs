@@ -498,7 +498,7 @@ mod tests {
 
     #[test]
     fn a_hub_that_lost_its_disk_joins_n_minus_f_others() {
-        let config = RunConfig { nodes: 5, players: 1, ..RunConfig::default() };
+        let config = RunConfig { nodes: 5, players: 1, ..RunConfig::dealt() };
         let star = (1..6).map(|node| (0, node)).collect();
         let roles = |wiped| Roles { wiped: [wiped].into(), ..Roles::default() };
         assert_eq!(choose_core(&config, &roles(0), &star), (0..6).collect());
@@ -509,7 +509,7 @@ mod tests {
     #[test]
     #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
     fn a_closing_table_that_does_not_roll_is_caught() {
-        let mut config = RunConfig { rules: Some(3), stand_in: true, ..RunConfig::default() };
+        let mut config = RunConfig { rules: Some(3), stand_in: true, ..RunConfig::dealt() };
         (config.workload.regulars, config.workload.tables) = (true, 1);
         let (world, id) = (&mut World::create(config, None, Extensions::default()), TableId(1));
         let table = |world: &World| world.node(0).unwrap().state().table(id).cloned();

@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_journal_without_its_newest_records_fails_the_trial() {
-        let mut world = World::create(RunConfig::default(), None, Extensions::default());
+        let mut world = World::create(RunConfig::dealt(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_000_000)), Ok(()));
         assert!(world.counters["trial restart"] >= 3);
         world.places[1].disk.crash(Crash { kept_permille: 0, lied: 12 });

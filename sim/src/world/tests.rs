@@ -9,7 +9,7 @@ use crate::extension::Extensions;
 
 /// Four validators that have run for a while, of whom the first is sound.
 fn world() -> World {
-    let config = RunConfig { byzantine: 1, ..RunConfig::default() };
+    let config = RunConfig { byzantine: 1, ..RunConfig::dealt() };
     let worlds = (1..).map(|seed| {
         World::create(RunConfig { seed, ..config.clone() }, None, Extensions::default())
     });
@@ -43,7 +43,7 @@ fn unreadable() -> Record {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn shared_computation_changes_neither_the_digest_nor_the_counters() {
     // Large enough for certificates and deals to be cached.
-    let config = RunConfig { nodes: 13, byzantine: 4, stand_in: true, ..RunConfig::default() };
+    let config = RunConfig { nodes: 13, byzantine: 4, stand_in: true, ..RunConfig::dealt() };
     let shared = World::create(config.clone(), None, Extensions::default());
     let [shared, separate] =
         [shared, World::with_separate_verification(config)].map(|mut world| {

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use crate::shell::{Ran, Shell, wait_until};
 
-/// Options that make a run short.
-const SHORT: &str = "--until 200ms --blocks 1";
+/// Options for a short run that settles a roll.
+const SHORT: &str = "--until 200ms --blocks 1 --rolls 1";
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
@@ -112,20 +112,13 @@ fn a_seed_that_javascript_rounded_is_pointed_out() {
 #[test]
 fn a_configuration_names_only_what_differs() {
     let shell = Shell::new();
-    shell.write("short.json", r#"{"nodes": 7, "byzantine": 2, "link": {"clear": true}}"#);
+    shell.write(
+        "short.json",
+        r#"{"nodes": 7, "byzantine": 2, "strategies": [], "dice_key": "dealer", "stand_in": true,
+            "link": {"clear": true}}"#,
+    );
     let ran = shell.expect(0, &format!("run --config short.json {SHORT}"));
     ran.says("7 validators, 2 of them hostile").says("links not encrypted");
-}
-
-#[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn an_empty_scenario_runs_with_a_warning_and_a_repeated_key_is_refused() {
-    let shell = Shell::new();
-    shell.write("empty.toml", "# nothing yet");
-    shell.expect(0, &format!("run empty.toml {SHORT}")).says("empty.toml: the scenario is empty");
-    shell.write("twice.json", r#"{"nodes": 7, "nodes": 5}"#);
-    let ran = shell.expect(2, &format!("run --config twice.json {SHORT}"));
-    ran.says("nodes: this key is repeated");
 }
 
 #[test]
@@ -134,13 +127,15 @@ fn every_command_tests_the_newest_rules_by_default_and_says_so() {
     let shell = Shell::new();
     let tested = format!("tested: rules {NEWEST}; a generated dice key\n");
     let short = "--until 500ms --blocks 1 --stand-in --clear";
-    shell.write("empty.toml", "");
+    shell.write("four.toml", "nodes = 4");
+    shell.write("four.json", r#"{"nodes": 4}"#);
     for line in [
         &format!("run {short} --save run.sim --html run.html"),
-        &format!("run empty.toml {short}"),
+        &format!("run four.toml {short}"),
+        &format!("run --config four.json {short}"),
         "replay run.sim",
         &format!("swarm --profile lan --seeds 1..1 {short} --json runs"),
-        &format!("swarm --scenario empty.toml --seeds 1..1 {short}"),
+        &format!("swarm --scenario four.toml --seeds 1..1 {short}"),
         "merge runs",
         &format!("sweep nodes 1,4 --seeds 1..1 {short}"),
         "twins --rounds 1 --max 1",
@@ -167,13 +162,11 @@ fn every_command_tests_the_newest_rules_by_default_and_says_so() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_report_explains_older_rules() {
     let shell = Shell::new();
-    shell.write("config.json", r#"{"dice_key": "chain"}"#);
+    shell.write("config.json", r#"{"config": {"dice_key": "chain"}, "digest": "0"}"#);
     for (options, tested, reason) in [
         ("--dice-key dealer", "rules 1; a dealt", "the configuration has a dealt dice key"),
-        ("--config config.json", "rules 1; a generated", "the configuration has no `rules`"),
+        ("--config config.json", "rules 1; a generated", "the configuration was saved without"),
         ("--upgrade 100ms", "rules 1 (", "an upgrade has to start from them"),
-        // With this seed, the greetings lower the first rules.
-        ("--strategy censor --script false-greetings --seed 1", "rules ", "a hostile founder"),
     ] {
         let ran = shell.run(&format!("run {options} {SHORT}"));
         ran.says(&format!("tested: {tested}")).says(&format!("  older rules, because {reason}"));
@@ -191,7 +184,8 @@ fn a_run_that_fails_before_its_first_block_names_its_rules() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_forged_greeting_may_cost_the_view_of_the_first_change() {
-    Shell::new().expect(0, "run --strategy mutate --until 1s --blocks 1 --stand-in --clear");
+    Shell::new()
+        .expect(0, "run --strategy mutate --until 1s --blocks 1 --rolls 1 --stand-in --clear");
 }
 
 #[test]
@@ -214,10 +208,10 @@ fn too_many_faulty_validators_are_pointed_out() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_run_without_bets_or_rolls_says_so() {
     let shell = Shell::new();
-    let idle = format!("--profile lan --tables 0 {SHORT}");
-    shell.expect(0, &format!("run {idle}")).says("WARNING: the workload never happened: 0 bets");
-    assert_eq!(shell.expect(0, &format!("run {idle} --json")).json()["workload_happened"], false);
-    let swarm = shell.expect(0, &format!("swarm {idle} --seeds 1..2"));
+    let idle = "--profile lan --tables 0 --until 200ms --blocks 1";
+    shell.expect(14, &format!("run {idle}")).says("WARNING: the workload never happened: 0 bets");
+    assert_eq!(shell.expect(14, &format!("run {idle} --json")).json()["workload_happened"], false);
+    let swarm = shell.expect(14, &format!("swarm {idle} --seeds 1..2"));
     swarm.says("WARNING: the workload never happened in 2 of 2 runs");
 }
 
@@ -233,7 +227,7 @@ fn a_plain_run_plays_and_begins_with_its_verdict() {
         stdout.contains("of 1 kind: double-notarize\ncaught: 2 of 2 hostile nodes"),
         "{stdout}"
     );
-    let idle = shell.expect(0, &format!("run --tables 0 {SHORT} --details"));
+    let idle = shell.expect(14, "run --tables 0 --until 200ms --blocks 1 --details");
     assert!(idle.stdout.starts_with("INCOMPLETE: "), "{}", idle.stdout);
     idle.says("no roll was settled").says("frames:");
 }
@@ -241,7 +235,7 @@ fn a_plain_run_plays_and_begins_with_its_verdict() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn outputs_replace_only_their_own_kind_without_a_copy() {
-    const TINY: &str = "--nodes 1 --byzantine 0 --until 200ms --blocks 1";
+    const TINY: &str = "--nodes 1 --byzantine 0 --until 200ms --blocks 1 --rolls 1";
     let shell = Shell::new();
     // Each command finds an output of the previous one, which has another kind.
     shell.write("out", "nodes = 7");
@@ -290,6 +284,8 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("run --nodes 4.5", "'--nodes <NODES>': expected a whole number"),
         ("run --players 1 --light 2", "raise --players to 2"),
         ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
+        ("run file", "file is empty: add lines"),
+        ("run --latency 1..2s", "write 1s..2s or 1ms..2s"),
         ("run wide.toml", "wide.toml: it is incomplete"),
         ("run latin.toml", "latin.toml: line 2 is not valid UTF-8"),
     ] {

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::shell::Shell;
 
-const SHORT: &str = "--profile lan --stand-in --clear --until 200ms --blocks 1";
+const SHORT: &str = "--profile lan --stand-in --clear --until 200ms --blocks 1 --rolls 1";
 
 fn short(flaws: &[&str]) -> Config {
     Config {
@@ -23,7 +23,7 @@ fn short(flaws: &[&str]) -> Config {
         stabilises_ms: 300,
         blocks: 1,
         stand_in: true,
-        ..Config::default()
+        ..RunConfig::dealt().into()
     }
 }
 
@@ -62,7 +62,7 @@ fn names_among_the_flaws_become_limits_and_scripts() {
 
 #[test]
 fn options_survive_the_round_trip() {
-    let scenario = "nodes = 7\nflaw = 'unpaced'\nscale = 'small-blocks'\nscript = 'overload'";
+    let scenario = "byzantine = 1\nflaw = 'unpaced'\nscale = 'small-blocks'\nscript = 'overload'";
     let scenario = Scenario::parse(scenario).unwrap();
     let new = scenario.apply(&NetworkOptions::default()).unwrap().config(1).unwrap();
     let old = scenario.options(&Options::default()).unwrap();

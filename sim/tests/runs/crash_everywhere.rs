@@ -23,7 +23,7 @@ const CHANGE_MOMENTS: usize = 40;
 
 /// Four validators that make a snapshot every four blocks, so that restarts begin at a checkpoint.
 fn config() -> RunConfig {
-    let mut config = RunConfig::default();
+    let mut config = RunConfig::dealt();
     config.players = 1;
     config.stand_in = true;
     config.snapshot_blocks = 4;

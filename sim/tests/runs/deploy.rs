@@ -161,7 +161,7 @@ fn the_matrix_runs_every_shard_once() {
 fn shards_run_one_by_one_merge_to_the_same_result_as_one_run() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| -> PathBuf { directory.path().join(name) };
-    let small = ["--nodes=4", "--byzantine=0", "--until=300ms", "--blocks=1"];
+    let small = ["--nodes=4", "--byzantine=0", "--until=300ms", "--blocks=1", "--rolls=1"];
     let swarm = |shard: &str, file: &Path| {
         let (shard, file) = (format!("--shard={shard}"), format!("--json={}", file.display()));
         let keep = format!("--keep={}", directory.path().display());

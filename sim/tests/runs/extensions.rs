@@ -23,7 +23,7 @@ use bitcraps_sim::world::World;
 use crate::shell::Shell;
 
 fn short(seed: u64) -> RunConfig {
-    let mut config = RunConfig::default();
+    let mut config = RunConfig::dealt();
     config.seed = seed;
     config.faulty_ms = 300;
     config.stabilises_ms = 300;

@@ -16,7 +16,7 @@ fn slow_links_and_hostile_founders_need_no_operator() {
     for network in [
         "--nodes 2 --latency 1s --every 5s",
         "--byzantine 1 --strategy censor --script older-rules",
-        "--byzantine 1 --strategy censor --script false-greetings --script named-rules",
+        "--byzantine 1 --strategy censor --script false-greetings",
     ] {
         for seed in sample(1..=12, 6) {
             let report =
@@ -32,7 +32,7 @@ fn slow_links_and_hostile_founders_need_no_operator() {
 fn a_pause_without_a_known_fault_fails_within_ten_seconds() {
     for start_us in [0, 1_000_000] {
         let mut config = RunConfig::default();
-        (config.rules, config.stand_in) = (Some(5), true);
+        config.stand_in = true;
         let mut world = World::create(config, None, Extensions::default());
         world.run_until(Time::from_micros(start_us)).unwrap();
         (2..4).for_each(|node| world.places[node].process = None);

@@ -1,27 +1,15 @@
 //! Tests the advice on input that does not mean what its author intended.
 
-use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_protocol::chain::rules::{FIRST, NEWEST};
-use serde_json::json;
 
 use crate::shell::Shell;
 
-const SHORT: &str = "--stand-in --clear --until 100ms --blocks 1";
-
 #[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn a_hostile_share_that_is_nobody_causes_a_warning() {
+fn a_hostile_share_that_is_nobody_is_refused() {
     let shell = Shell::new();
-    let warning = "no validator is hostile, because 20% of 4 is rounded down to 0: use --byzantine \
-                   1, or at least 5 validators";
-    for (options, warnings) in [("20%", 1), ("20% --nodes 5", 0), ("0%", 0)] {
-        let ran = shell.run(&format!("run {SHORT} --json --byzantine {options}"));
-        assert_eq!(ran.stderr.matches(warning).count(), warnings, "{options}");
-        assert_eq!(ran.json()["ineffective_faults"], json!([]), "{options}");
-    }
-    for command in ["swarm --profile lan --nodes 4", "sweep nodes 4,5"] {
-        let ran = shell.run(&format!("{command} --seeds 1..2 {SHORT} --byzantine 20%"));
-        assert_eq!(ran.stderr.matches(warning).count(), 1, "{}{}", ran.stdout, ran.stderr);
+    for command in ["run", "swarm --profile lan", "swarm --nodes 4", "sweep nodes 5,4"] {
+        let ran = shell.expect(2, &format!("{command} --byzantine 20%"));
+        ran.says("20% of 4 validators is nobody: use --byzantine 1, or --nodes 5");
     }
 }
 
@@ -36,25 +24,6 @@ fn the_help_and_the_errors_name_the_valid_values() {
     ] {
         let said = shell.expect(2, line).stderr;
         assert!(said.contains(advice), "{said}");
-    }
-}
-
-#[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn a_setting_beside_the_configuration_of_a_report_causes_a_warning() {
-    let shell = Shell::new();
-    let mut report = shell.expect(0, &format!("run {SHORT} --json")).json();
-    report["rolls"] = json!(3);
-    report["seed"] = json!(9);
-    for padding in [0, TEXT_BYTES] {
-        shell.write("edited.json", report.to_string() + &" ".repeat(padding));
-        let said = shell.expect(0, "run --config edited.json").stderr;
-        let warnings: Vec<_> = said.lines().filter_map(|it| it.split(".json: ").nth(1)).collect();
-        let expected = [
-            r#"rolls: ignored beside "config": use --rolls"#,
-            r#"seed: ignored beside "config": set it inside "config""#,
-        ];
-        assert_eq!(warnings, expected);
     }
 }
 

@@ -6,7 +6,7 @@ use bitcraps_sim::scenario::Timeline;
 
 /// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
 fn passed(change: impl FnOnce(&mut RunConfig)) -> RunReport {
-    let mut config = RunConfig::default();
+    let mut config = RunConfig::dealt();
     config.faulty_ms = 3_000;
     config.stabilises_ms = 3_000;
     config.link.clear = true;

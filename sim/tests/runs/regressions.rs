@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use bitcraps_protocol::testing::sampling;
+use bitcraps_sim::config::PartialConfig;
 use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::run::Watch;
 
@@ -17,6 +18,19 @@ fn corpus() -> Vec<PathBuf> {
     files.retain(|path| path.extension().is_some_and(|extension| extension == "sim"));
     files.sort();
     files
+}
+
+#[test]
+fn saved_runs_keep_their_rules_and_dice_key_also_as_a_configuration() {
+    for path in corpus() {
+        let text = fs::read_to_string(&path).unwrap();
+        let stored = &serde_json::from_str::<serde_json::Value>(&text).unwrap()["config"];
+        let config = FailedRun::read(&path).unwrap().config;
+        assert_eq!(config.rules.map(u64::from), stored["rules"].as_u64(), "{path:?}");
+        let dice_key = serde_json::to_value(config.dice_key).unwrap();
+        assert_eq!(dice_key, stored["dice_key"].as_str().unwrap_or("dealer"), "{path:?}");
+        assert_eq!(PartialConfig::from_json(&text).unwrap().config, config, "{path:?}");
+    }
 }
 
 #[test]

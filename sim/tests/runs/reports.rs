@@ -5,10 +5,13 @@ use serde_json::{Value, json};
 
 use crate::shell::Shell;
 
-const SHORT: &str = "--stand-in --clear --until 500ms --blocks 1";
+const SHORT: &str = "--stand-in --clear --until 500ms --blocks 1 --rolls 1";
 
-fn ineffective(shell: &Shell, options: &str) -> Value {
-    shell.expect(0, &format!("run {SHORT} {options} --json")).json()["ineffective_faults"].take()
+/// Returns the warnings about faults of a run that exits with `code`.
+fn ineffective(shell: &Shell, code: i32, options: &str) -> Value {
+    let mut report = shell.expect(code, &format!("run {SHORT} {options} --json")).json();
+    assert_eq!(report["workload_happened"], true, "{options}");
+    report["ineffective_faults"].take()
 }
 
 #[test]
@@ -37,7 +40,8 @@ fn scripted_faults_act_or_are_reported() {
         ("at 0.2s partition 1 for 0s", &[no_cut]),
     ] {
         let options = format!("--light 1 --timeline '{timeline}'");
-        assert_eq!(ineffective(&Shell::new(), &options), json!(expected), "{timeline}");
+        let code = if expected.is_empty() { 0 } else { 14 };
+        assert_eq!(ineffective(&Shell::new(), code, &options), json!(expected), "{timeline}");
     }
 }
 
@@ -45,7 +49,7 @@ fn scripted_faults_act_or_are_reported() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_outage_that_another_option_ends_is_reported() {
     let options = "--absent 300ms --timeline 'at 0s crash 3'";
-    let found = ineffective(&Shell::new(), options);
+    let found = ineffective(&Shell::new(), 0, options);
     assert_eq!(found[0], "the crash of node 3 at 0.000 s ended early, with an overlapping fault");
 }
 
@@ -60,7 +64,7 @@ fn configured_faults_that_cannot_act_are_reported() {
         "the absence ended early, with the fault phase: raise --until",
         "no frame was duplicated: use --datagram, and raise the rate or --until",
     ]);
-    assert_eq!(ineffective(&shell, "--config config.json"), expected);
+    assert_eq!(ineffective(&shell, 14, "--config config.json"), expected);
 }
 
 #[test]
@@ -76,7 +80,7 @@ fn every_output_names_the_version_and_an_ineffective_fault() {
         "merge runs",
         &format!("sweep nodes 4 {options} --seeds 1..1"),
     ] {
-        let ran = shell.expect(0, &format!("{line} --junit junit.xml"));
+        let ran = shell.expect(14, &format!("{line} --junit junit.xml"));
         ran.says(&format!("\nversion: {VERSION}\n")).says(warning);
         let junit = shell.read("junit.xml");
         assert!(junit.contains(&format!(r#"name="version" value="{VERSION}""#)), "{junit}");
@@ -92,8 +96,8 @@ fn every_output_names_the_version_and_an_ineffective_fault() {
     for file in ["run.sim", "runs"] {
         shell.write(file, shell.read(file).replace(VERSION, "9.8.7"));
     }
-    shell.expect(0, "replay run.sim").says("It was saved by 9.8.7.");
-    let merged = shell.expect(0, "merge runs --json").json();
+    shell.expect(14, "replay run.sim").says("It was saved by 9.8.7.");
+    let merged = shell.expect(14, "merge runs --json").json();
     assert_eq!(merged["version"], VERSION);
     assert_eq!(merged["tested"]["versions"], json!(["9.8.7"]));
     assert_eq!(merged["tested"]["runs_with_ineffective_faults"], 1);

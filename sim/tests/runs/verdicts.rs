@@ -49,7 +49,7 @@ fn all_commands_agree_about_a_run() {
     let flawed = format!("{IDLE} --flaw quorum-2f");
     for (options, word, code, expected) in [
         (PLAYED, "PASSED", 0, &["seed 1"][..]),
-        (IDLE, "INCOMPLETE", 0, &["seed 1 skipped", "coverage failure"]),
+        (IDLE, "INCOMPLETE", 14, &["seed 1 skipped", "coverage failure"]),
         (&vacuous, "INCOMPLETE", 14, &["seed 1 skipped", "coverage failure"]),
         (&flawed, "VIOLATED", 10, &["seed 1 failure"]),
     ] {
@@ -68,7 +68,8 @@ fn all_commands_agree_about_a_run() {
             let is_single = line.starts_with("run") || line.starts_with("replay");
             let verdict = if is_single { stdout.lines().next() } else { stdout.lines().last() };
             assert_eq!(verdict.unwrap().split(':').next(), Some(word), "{line}\n{stdout}");
-            assert_eq!(stdout.contains("VACUOUS: strategy bad-shares"), code == 14, "{line}");
+            let is_vacuous = stdout.contains("VACUOUS: strategy bad-shares");
+            assert_eq!(is_vacuous, options == vacuous, "{line}");
             assert_eq!(cases(&shell, "junit.xml"), expected, "{line}");
         }
     }
@@ -93,16 +94,18 @@ fn a_swarm_that_passes_counts_its_incomplete_runs() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn scenarios_with_the_same_seeds_get_separate_verdicts() {
     let shell = Shell::new();
-    shell.expect(0, &format!("swarm {IDLE} --seeds 1..2 --json calm"));
+    shell.expect(0, &format!("swarm {PLAYED} --seeds 1..2 --json calm"));
     shell.expect(10, &format!("swarm {IDLE} --seeds 1..2 --flaw quorum-2f --json flawed"));
     shell.expect(14, &format!("swarm {IDLE} --seeds 1..2 {UNUSED_STRATEGY} --json vacuous"));
+    shell.expect(14, &format!("swarm {IDLE} --seeds 1..2 --json idle"));
     for _ in ["this release", "0.4.0"] {
         let summary = shell.expect(10, "merge --json calm flawed calm").json();
         assert_eq!((&summary["runs"], &summary["verdict"]), (&json!(4), &json!("violated")));
         shell.expect(10, "merge flawed calm").says("VIOLATED: 2 of 2 runs failed");
         shell.expect(14, "merge calm vacuous").says("VACUOUS: strategy bad-shares");
         shell.expect(0, "merge calm calm");
-        ["calm", "flawed", "vacuous"].iter().for_each(|file| downgrade(&shell, file));
+        shell.expect(14, "merge calm idle").says("none had a bet and a settled roll");
+        ["calm", "flawed", "vacuous", "idle"].iter().for_each(|file| downgrade(&shell, file));
     }
 }
 
@@ -111,7 +114,7 @@ fn scenarios_with_the_same_seeds_get_separate_verdicts() {
 fn a_missing_shard_or_seed_is_named() {
     let shell = Shell::new();
     for index in 0..2 {
-        shell.expect(0, &format!("swarm {IDLE} --seeds 1..4 --shard {index}/2 --json {index}"));
+        shell.expect(0, &format!("swarm {PLAYED} --seeds 1..4 --shard {index}/2 --json {index}"));
     }
     shell.expect(0, "merge 0 1");
     let lost = "MISSING: shard 1/2 of seeds 1..4 has no report for 2 seeds: 1, 3\nINCOMPLETE: ";
@@ -119,11 +122,11 @@ fn a_missing_shard_or_seed_is_named() {
     assert_eq!(cases(&shell, "junit.xml").last().unwrap(), "completion failure");
 
     // Another scenario does not stand in for the shard, but a repeated seed does.
-    shell.expect(0, &format!("swarm {IDLE} --seeds 1..4 --nodes 5 --json other"));
+    shell.expect(0, &format!("swarm {PLAYED} --seeds 1..4 --nodes 5 --json other"));
     shell.expect(14, "merge 0 other").says(lost);
     shell.write("cut", shell.read("1").lines().next().unwrap());
     shell.expect(14, "merge 0 cut").says("has no report for 1 seed: 3");
-    shell.expect(0, &format!("swarm {IDLE} --seeds 3..3 --json again"));
+    shell.expect(0, &format!("swarm {PLAYED} --seeds 3..3 --json again"));
     shell.expect(0, "merge 0 cut again");
 
     downgrade(&shell, "0");
@@ -176,7 +179,7 @@ fn nothing_tested_is_not_a_pass() {
     shell.expect(14, "swarm --budget 0s").says("INCOMPLETE: nothing was tested");
     shell.expect(14, "twins --max 0").says("INCOMPLETE: nothing was tested");
     shell.expect(14, "merge empty").says("INCOMPLETE: nothing was tested");
-    shell.expect(0, &format!("swarm {IDLE} --seeds 1..1 --json one"));
+    shell.expect(0, &format!("swarm {PLAYED} --seeds 1..1 --json one"));
     shell.expect(14, "merge one empty").says("MISSING: empty has no report");
 }
 
@@ -184,22 +187,21 @@ fn nothing_tested_is_not_a_pass() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn seeds_after_the_budget_are_not_missing() {
     let shell = Shell::new();
-    let swarm = format!("swarm {IDLE} --seeds 1..999999999 --jobs 2 --budget 1ms --json runs");
+    let swarm = format!("swarm {PLAYED} --seeds 1..999999999 --jobs 2 --budget 1ms --json runs");
     shell.expect(0, &swarm).says("the budget ended after seed");
     shell.expect(0, "merge runs");
 }
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn a_saved_run_that_records_no_request_keeps_its_exit_code() {
+fn a_saved_run_that_records_no_request_is_judged_by_its_configuration() {
     let shell = Shell::new();
     shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --save run.sim"));
     let mut saved = bitcraps_sim::failure::RecordedRun::read(&shell.path("run.sim")).unwrap();
     saved.requested = None;
     saved.write(&shell.path("run.sim")).unwrap();
-    let replay = shell.expect(0, "replay run.sim --junit junit.xml");
+    let replay = shell.expect(14, "replay run.sim --junit junit.xml");
     assert!(replay.stdout.starts_with("INCOMPLETE: "), "{}", replay.stdout);
-    replay.says("does not record which of these events were requested");
     assert_eq!(cases(&shell, "junit.xml"), ["seed 1 skipped", "coverage failure"]);
 }
 
@@ -228,10 +230,10 @@ fn a_report_used_as_a_configuration_requests_what_its_run_did() {
 fn the_other_commands_write_their_runs_as_junit() {
     let shell = Shell::new();
     let short = "--until 200ms --blocks 1 --stand-in --clear";
-    let idle = ["seed 1 skipped", "coverage failure"].repeat(2);
+    shell.expect(14, &format!("sweep nodes 4,5 --seeds 1..1 {IDLE} --junit junit.xml"));
+    assert_eq!(cases(&shell, "junit.xml"), ["seed 1 skipped", "coverage failure"].repeat(2));
     for (line, expected) in [
-        (format!("sweep nodes 4,5 --seeds 1..1 {IDLE}"), &idle[..]),
-        ("twins --rounds 1 --max 1".to_owned(), &["scenario 0"]),
+        ("twins --rounds 1 --max 1".to_owned(), &["scenario 0"][..]),
         ("twins --rounds 1 --max 2 --consensus".to_owned(), &["scenario 0", "scenario 1"]),
         ("canary share-on-notarize".to_owned(), &["share-on-notarize"]),
         (format!("check-determinism --seeds 1..1 -- {short}"), &["seed 1"]),
@@ -244,7 +246,7 @@ fn the_other_commands_write_their_runs_as_junit() {
 #[test]
 fn a_killed_command_leaves_no_earlier_pass_in_its_junit_file() {
     let shell = Shell::new();
-    shell.expect(0, &format!("run {IDLE} --junit junit.xml"));
+    shell.expect(0, &format!("run {PLAYED} --nodes 1 --junit junit.xml"));
     let run = shell.spawn("run --until 100h --junit junit.xml");
     wait_until(|| shell.read("junit.xml").contains("did not finish"));
     drop(run);

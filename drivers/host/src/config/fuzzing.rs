@@ -89,7 +89,7 @@ fn to_file(config: &Settings) -> String {
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let seconds = |time: std::time::Duration| format!("{}s", time.as_secs());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 38] = [
+    let settings: [(&str, Value); 37] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("listen_wait", or(config.listen_wait.value.map(|it| it.as_secs()), OFF)),
@@ -121,7 +121,6 @@ fn to_file(config: &Settings) -> String {
         ("found", list(&config.found.value)),
         ("security", config.security.value.name().into()),
         ("remove_dealers", config.remove_dealers.value.into()),
-        ("first_rules", or(config.first_rules.value, "auto")),
         ("max_games", or(config.max_games.value, OFF)),
         ("session_timeout", or(config.session_timeout.value.map(seconds), OFF)),
         ("max_bandwidth_mbps", or(config.max_bandwidth_mbps.value, OFF)),

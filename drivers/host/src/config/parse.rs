@@ -10,7 +10,6 @@ use std::time::Duration;
 use bitcraps_api::duration;
 use bitcraps_api::endpoint::is_endpoint;
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, TICKET_GATEWAYS};
-use bitcraps_protocol::chain::rules;
 use tracing_subscriber::EnvFilter;
 
 use super::OFF;
@@ -32,14 +31,6 @@ pub(super) fn switch(text: &str) -> Result<bool, &'static str> {
 
 pub(super) fn number<T: FromStr + PartialOrd>(text: &str, range: RangeInclusive<T>) -> Option<T> {
     text.parse().ok().filter(|number| range.contains(number))
-}
-
-/// A version of the rules, or `auto`.
-pub(super) fn first_rules(text: &str) -> Result<Option<u32>, &'static str> {
-    if text == "auto" {
-        return Ok(None);
-    }
-    number(text, rules::FIRST..=rules::NEWEST).map(Some).ok_or("is neither auto nor 1 to 5")
 }
 
 /// A number in `range`, or `off`.

@@ -3,20 +3,16 @@
 
 use std::path::PathBuf;
 
-use bitcraps_protocol::chain::rules;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::dealer_removal;
 use bitcraps_store::role::{self, Role};
-use bitcraps_store::{dealer_removal, first_rules};
 
 use super::check::{self, Chosen};
 use super::{OFF, RawSettings, Settings, Source, Sourced};
 
 impl Settings {
-    /// Stores `first_rules` and `remove_dealers` for later starts, if flags have set them.
+    /// Stores `remove_dealers` for later starts, if its flag has set it.
     pub fn remember_flags(&self) -> Result<(), DataDirError> {
-        if let Sourced { value, source: Source::Flag } = self.first_rules {
-            DataDir::new(&self.data_dir.value).set_first_rules(value)?;
-        }
         let Sourced { value, source: Source::Flag } = self.remove_dealers else { return Ok(()) };
         DataDir::new(&self.data_dir.value).set_removes_dealers(value)
     }
@@ -24,16 +20,6 @@ impl Settings {
     /// Returns whether `light` is on only because the last run in the data directory was light.
     pub fn has_remembered_role(&self) -> bool {
         self.light.source == Source::File(self.data_dir.value.join(role::FILE))
-    }
-
-    /// Like [`removes_dealers`](Self::removes_dealers), for `first_rules`.
-    pub(crate) fn required_rules(&self) -> Result<Option<u32>, DataDirError> {
-        match self.first_rules {
-            Sourced { value: None, source: Source::Default } => {
-                DataDir::new(&self.data_dir.value).first_rules()
-            }
-            Sourced { value, .. } => Ok(value),
-        }
     }
 
     /// Returns the value of `remove_dealers` for a start. A default yields to the data directory,
@@ -64,11 +50,6 @@ pub(super) fn choose(
     if files.removes_dealers().is_ok_and(|removes| !removes) {
         let off = RawSettings { remove_dealers: Some(OFF.into()), ..RawSettings::default() };
         layers.push((source(dealer_removal::FILE), off));
-    }
-    if let Ok(Some(version @ rules::FIRST..=rules::NEWEST)) = files.first_rules() {
-        let named =
-            RawSettings { first_rules: Some(version.to_string()), ..RawSettings::default() };
-        layers.push((source(first_rules::FILE), named));
     }
     if Role::of(&files) == Role::Light {
         let light = RawSettings { light: Some("on".into()), ..RawSettings::default() };

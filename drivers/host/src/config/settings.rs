@@ -362,16 +362,6 @@ settings! {
          BITCRAPS_REMOVE_DEALERS=] [default: on]"
     );
 
-    /// The only rules with which this validator starts a new network; `None` for the newest that
-    /// its founders support.
-    first_rules: Option<u32> = text("auto", parse::first_rules),
-    Flag::new("N|auto").help(
-        "Start a new network with exactly this version of the protocol rules: 4 for friends with \
-         release 0.4 or 0.5, or 5 so that no founder can lower it. An existing network keeps its \
-         rules. The flag is remembered for later starts [env: BITCRAPS_FIRST_RULES=] [default: \
-         auto, the newest that the founders support]"
-    );
-
     /// The maximum number of open tables that this node's player may own; `None` for the chain's
     /// limit.
     max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX)),

@@ -116,18 +116,6 @@ impl Host {
             node.set_dealer_removal(false);
             tracing::info!("faulty dealers are not removed automatically; see `remove_dealers`");
         }
-        if let Machine::Full(node) = &mut machine
-            && let Some(version) = settings.required_rules()?
-        {
-            node.require_first_rules(version);
-            let rules = node.state().rules();
-            let is_typed = settings.first_rules.source == crate::config::Source::Flag;
-            if is_typed && node.header().height.0 > 0 && rules != version {
-                tracing::warn!(
-                    "--first-rules has no effect: this network already has rules {rules}"
-                );
-            }
-        }
         let Some(recovery) = recovery else {
             return Self::run(machine, None, NO_JOURNAL, clock, data_dir, lock);
         };
@@ -267,7 +255,6 @@ fn load_full(options: Options, clock: &Clock) -> Result<(Machine, Recovery), Sta
         StartError::Refused(format!("{reason}; run: bitcraps store check"))
     })?;
     node.enable_diagnostics();
-    node.begin_with_newest_rules();
     node.enable_offloading();
     Ok((Machine::Full(Box::new(node)), recovery))
 }

@@ -250,7 +250,6 @@ impl World {
         setup.config.snapshots.threshold = 2 * SNAPSHOT_INTERVAL;
         let node = (self.start_node)(setup, self.now, &mut machine.disk.durable.iter().cloned());
         let node = machine.node.insert(node);
-        node.begin_with_newest_rules();
         node.enable_diagnostics();
         self.execute(index);
         self.report_wall_clock(index);

@@ -183,6 +183,8 @@ fn genuine_records() -> Vec<Record> {
     let mut now = Time::ZERO;
     let mut records = Vec::new();
     let mut node = Node::new(setup, now, []).expect("there is no journal");
+    // The corpus selects among the records of these rules.
+    node.begin_with_rules(bitcraps_protocol::chain::rules::FIRST);
     while node.status().height < Height(10) {
         let transfer = Operation::Transfer { to: address, amount: Chips(1) };
         node.submit(now, Command::Operate(transfer)).expect("it has chips");

@@ -59,7 +59,7 @@ pub const TABLE: &[Row] = &[
         "application",
         "light",
         "faults",
-        "first-rules",
+        "first-rules", // Stored by 0.7.0 and 0.8.0, and never read.
         "old-branch",
         "game-backups",
     ]),

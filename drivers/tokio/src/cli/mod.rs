@@ -148,7 +148,6 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     }
     if let Command::Host(arguments) = &cli.command {
         host::check_options(&config, arguments)?;
-        host::check_first_rules(&config)?;
     }
     config.remember_flags()?;
     let runtime = start_runtime()?;

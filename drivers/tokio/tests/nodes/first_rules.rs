@@ -1,14 +1,22 @@
-//! Founders who name the first rules, disagree about them, or have created two networks.
+//! The rules of new and existing networks, and founders who have created two networks.
 
 use std::fs;
-use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::Stdio;
+
+use bitcraps_host::Identity;
+use bitcraps_host::backup::Subject;
+use bitcraps_host::journal::{self, Recovery};
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::event::{Action, Event};
+use bitcraps_protocol::node::{Node, Setup};
+use bitcraps_protocol::time::Time;
+use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
 use crate::cluster::{block_until, free_place};
-use crate::http::blocking_get;
 use crate::process::Process;
 
 fn start(home: &Path, flags: &[&str]) -> Process {
@@ -17,12 +25,14 @@ fn start(home: &Path, flags: &[&str]) -> Process {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn two_founders_reach_the_named_rules_by_following_the_advice() {
+fn two_founders_reach_the_newest_rules_by_following_the_advice() {
     let directory = tempfile::tempdir().unwrap();
     let [anna, ben, moved] = ["anna", "ben", "moved"].map(|name| directory.path().join(name));
     let [one, two] = [&anna, &ben].map(|home| answer(home, &["key", "card"]));
-    let new = ["network", "new", "--validator", &one, "--validator", &two, "--first-rules", "4"];
-    assert!(answer(&anna, &new).contains("node --genesis FILE --first-rules 4"));
+    let new = ["network", "new", "--validator", &one, "--validator", &two];
+    assert!(answer(&anna, &new).contains("node --genesis FILE"));
+    // Stored by 0.8.0 for `--first-rules 4`.
+    fs::write(anna.join("first-rules"), "4\n").unwrap();
     answer(&ben, &[&new[..], &["--name", "second"]].concat());
     let at = free_place();
     let _anna = start(&anna, &["--listen", &at]);
@@ -36,34 +46,44 @@ fn two_founders_reach_the_named_rules_by_following_the_advice() {
     assert!(refusal.contains("take your key along"), "{refusal}");
     fs::create_dir(&moved).unwrap();
     fs::copy(ben.join("identity"), moved.join("identity")).unwrap();
-    let flags = ["--accept-lost-journal", "--first-rules", "5"];
-    let dissenter = start(&moved, &[&joining[..], &flags[..]].concat());
-    block_until("the disagreement is named", || {
-        (json(&anna, &["status"])["stall"]["cause"] == "first_rules").then_some(())
-    });
-    block_until("the released alert fires", || {
-        let socket = UnixStream::connect(anna.join("api.sock")).unwrap();
-        let metrics = blocking_get(socket, "/v1/metrics").unwrap().body.unwrap();
-        metrics.contains("bitcraps_stalled{cause=\"other\"} 1").then_some(())
-    });
-    drop(dissenter);
-
-    let _ben = start(&moved, &[&joining[..], &["--first-rules", "4"]].concat());
+    let _ben = start(&moved, &[&joining[..], &["--accept-lost-journal"]].concat());
     block_until("the first block", || (json(&anna, &["status"])["height"] != 0).then_some(()));
-    assert_eq!(json(&anna, &["network", "changes"])["rules"], 4);
+    assert_eq!(json(&anna, &["network", "changes"])["rules"], rules::NEWEST);
+}
+
+/// Makes the first block of the sole validator in `home`, under rules 1.
+fn begin_with_rules_1(home: &Path) {
+    let genesis = DataDir::new(home).genesis().unwrap();
+    let (identity, _) = Identity::load_or_create(home, genesis.proof_of_work_bits, None).unwrap();
+    let origin = Subject::new(home, &genesis, &identity.keypair).origin();
+    let mut recovery = Recovery::open(&journal::directory(home), origin).unwrap();
+    let unix_ms = genesis.time.as_millis();
+    let setup = Setup::new(genesis, identity.keypair, identity.proof, [3; 32]);
+    let mut now = Time::ZERO;
+    let mut node = Node::new(setup, now, recovery.by_ref()).unwrap();
+    let mut journal = recovery.finish().unwrap();
+    node.begin_with_rules(rules::FIRST);
+    node.handle(now, Event::WallClock { unix_ms });
+    while node.header().height == Height(0) {
+        now = node.deadline().unwrap();
+        node.handle(now, Event::Tick);
+        while let Some(action) = node.poll() {
+            if let Action::Persist { position, record } = action {
+                journal.append(position, &record).unwrap();
+                journal.sync().unwrap();
+                node.handle(now, Event::Persisted { position });
+            }
+        }
+    }
 }
 
 #[test]
-fn host_founds_no_network_without_games_and_awaits_the_upgrade_of_one() {
+fn host_keeps_the_rules_of_an_existing_network_and_awaits_its_upgrade() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("host");
-    let host = ["host", "--listen", "off", "--web", "off", "--lan", "off", "--first-rules", "1"];
-    let output = run(&home, &host);
-    let said = text(&output.stderr);
-    assert!(output.status.code() == Some(2) && said.contains("--first-rules auto"), "{said}");
-    assert!(!home.join("first-rules").exists(), "a refused value is remembered");
-
+    let host = ["host", "--listen", "off", "--web", "off", "--lan", "off"];
     answer(&home, &["network", "new", "--validator", &answer(&home, &["key", "card"])]);
+    begin_with_rules_1(&home);
     let log = directory.path().join("stderr");
     let stderr = fs::File::create(&log).unwrap();
     let _host = Process::spawn(command(&home, &host).stdout(Stdio::null()).stderr(stderr));

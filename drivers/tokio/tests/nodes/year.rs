@@ -165,8 +165,7 @@ impl Host {
         let mut setup =
             Setup::new(genesis.clone(), identity.keypair.clone(), identity.proof, [3; 32]);
         setup.begins = recovery.begins();
-        let mut node = Node::new(setup, now, recovery.by_ref()).unwrap();
-        node.begin_with_newest_rules();
+        let node = Node::new(setup, now, recovery.by_ref()).unwrap();
         let journal = recovery.finish().unwrap();
         let job = |schedule, path: &Path| Job { schedule, target: Directory::new(path), due: 0 };
         let jobs =

@@ -88,7 +88,6 @@ use sync::StateSync;
 /// # let friend = Address { peer, proof: ProofOfWork::mine(peer, 8) };
 /// let mut now = Time::ZERO;
 /// let mut node = Node::new(Setup::new(genesis, keypair, proof, [2; 32]), now, [])?;
-/// node.begin_with_newest_rules();
 ///
 /// let transfer = Operation::Transfer { to: friend, amount: Chips(10) };
 /// node.submit(now, Command::Operate(transfer))?;
@@ -144,9 +143,8 @@ impl Node {
     /// `records` is the journal, oldest first, from the beginning or from a checkpoint whose
     /// snapshot is complete. It is empty for a new node.
     ///
-    /// Call [`begin_with_newest_rules`](Self::begin_with_newest_rules) before the first event.
-    /// Otherwise a new network stays on rules 1 until it is upgraded: it has no validator changes,
-    /// names or hosted games, and a faulty dealer can freeze a roll.
+    /// A network that has no blocks starts with the newest rules, unless it has more than 128
+    /// validators. An existing network keeps its rules.
     ///
     /// # Errors
     ///

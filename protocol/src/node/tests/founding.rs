@@ -54,30 +54,42 @@ fn a_leader_cannot_choose_older_first_rules() {
 }
 
 #[test]
-fn an_older_founder_is_named_and_gets_its_rules_unless_others_are_required() {
-    for (is_required, expected) in [(false, rules::HOSTED), (true, rules::NEWEST)] {
-        let mut net = founders(4);
-        let [honest, older] = [2, 3].map(|view| leader_of(&net, view));
-        if is_required {
-            (0..4).for_each(|index| net.node_mut(index).require_first_rules(rules::NEWEST));
-        }
-        net.node_mut(older).begin_with_rules(rules::HOSTED);
-        net.run_for(SECOND / 2);
-        upgrades::greet(&mut net, older, rules::HOSTED);
-        let named = net.node(honest).standing().older_validators;
-        assert_eq!(named, [(net.address(older).peer, rules::HOSTED)]);
-        assert_eq!(first_rules(&mut net, 10 * SECOND), expected);
-        let said = core::iter::from_fn(|| net.node_mut(honest).poll_diagnostic());
-        let said: Vec<_> = said.filter(|it| it.kind() == "rules").map(|it| it.reason()).collect();
-        assert_eq!(said, ["older_release", "other_first_rules"][..2 - usize::from(is_required)]);
+fn a_founder_that_poses_as_an_older_release_is_named_and_outvoted() {
+    let mut net = founders(4);
+    let [honest, older] = [2, 3].map(|view| leader_of(&net, view));
+    net.node_mut(older).begin_with_rules(rules::HOSTED);
+    net.run_for(SECOND / 2);
+    upgrades::greet(&mut net, older, rules::HOSTED);
+    let named = net.node(honest).standing().older_validators;
+    assert_eq!(named, [(net.address(older).peer, rules::HOSTED)]);
+    assert_eq!(first_rules(&mut net, 10 * SECOND), rules::NEWEST);
+    assert_eq!(said_about_rules(&mut net, honest), ["older_release"]);
+}
+
+fn said_about_rules(net: &mut Network, index: usize) -> Vec<&'static str> {
+    let said = core::iter::from_fn(|| net.node_mut(index).poll_diagnostic());
+    said.filter(|it| it.kind() == "rules").map(|it| it.reason()).collect()
+}
+
+#[test]
+fn a_founder_follows_a_quorum_that_starts_with_older_rules_and_says_so() {
+    for version in [rules::FIRST, rules::REDRAW] {
+        let mut net = Network::validators(4).rules(version).build();
+        // The first proposal then follows the greetings.
+        net.hosts.iter_mut().for_each(|host| host.sync_time = SECOND / 10);
+        net.start_all(0..4);
+        let outvoted = leader_of(&net, 4);
+        net.node_mut(outvoted).enable_diagnostics();
+        net.node_mut(outvoted).begin_with_rules(rules::NEWEST);
+        assert_eq!(first_rules(&mut net, MINUTE), version);
+        assert_eq!(said_about_rules(&mut net, outvoted), ["other_first_rules"], "{version}");
     }
 }
 
 #[test]
-fn a_needed_founder_gets_older_rules_once_the_other_stops_requiring_newer_ones() {
+fn a_needed_founder_with_older_rules_stalls_the_start_until_it_is_updated() {
     for version in [rules::FIRST, rules::REDRAW] {
         let mut net = founders(2);
-        net.node_mut(0).require_first_rules(rules::NEWEST);
         net.node_mut(1).begin_with_rules(version);
         speed_up(&mut net);
         net.run_for(100 * SECOND);
@@ -87,8 +99,9 @@ fn a_needed_founder_gets_older_rules_once_the_other_stops_requiring_newer_ones()
              for {version}"
         );
         assert_eq!((stall.cause, stall.to_string()), (StallCause::FirstRules, expected));
-        net.node_mut(0).begin_with_newest_rules();
-        assert_eq!(first_rules(&mut net, MINUTE), version);
+        net.crash(1);
+        net.start(1);
+        assert_eq!(first_rules(&mut net, 2 * MINUTE), rules::NEWEST);
     }
 }
 
@@ -96,19 +109,54 @@ fn a_needed_founder_gets_older_rules_once_the_other_stops_requiring_newer_ones()
 fn a_lasting_disagreement_uses_few_views() {
     let mut net = founders(4);
     for (index, version) in [4, 4, 5, 5].into_iter().enumerate() {
-        net.node_mut(index).require_first_rules(version);
+        net.node_mut(index).begin_with_rules(version);
     }
     speed_up(&mut net);
     assert!(!net.run_until(MINUTE, |net| net.node(0).consensus.view() > View(30)));
     assert_eq!(net.node(0).header().height, Height(0));
 }
 
+/// Restarts every running validator without naming any rules, as a real node starts.
+fn restart_with_defaults(net: &mut Network, validators: core::ops::Range<usize>) {
+    validators.clone().for_each(|index| net.crash(index));
+    net.first_rules = rules::NEWEST;
+    net.start_all(validators);
+}
+
 #[test]
-fn an_existing_network_keeps_its_rules() {
-    let mut net = Network::validators(2).rules(rules::FIRST).start();
-    net.pay(0, 1, 1);
-    (0..2).for_each(|index| net.node_mut(index).require_first_rules(rules::NEWEST));
-    net.run_for(MINUTE);
-    net.pay(0, 1, 1);
-    assert_eq!(net.node(0).state().rules(), rules::FIRST);
+fn an_existing_network_keeps_its_rules_with_a_founder_that_starts_late() {
+    for version in [rules::FIRST, rules::REDRAW] {
+        let mut net = Network::validators(4).rules(version).build();
+        net.start_all(0..3);
+        assert_eq!(first_rules(&mut net, MINUTE), version);
+        restart_with_defaults(&mut net, 0..3);
+        net.start(3);
+        // The quorum now needs the latecomer.
+        net.run_for(10 * SECOND);
+        net.crash(2);
+        net.pay(0, 1, 1);
+        assert_eq!([0, 3].map(|index| net.node(index).state().rules()), [version; 2]);
+    }
+}
+
+#[test]
+fn founders_that_are_updated_during_their_first_block_carry_on() {
+    for version in [rules::FIRST, rules::REDRAW] {
+        // The records are the block, the vote for it, its notarization and the finalize vote.
+        let outcomes = [0, 1, 3, 4, 6].map(|records| {
+            let mut net = Network::validators(2).rules(version).build();
+            net.hosts.iter_mut().for_each(|host| host.sync_time = SECOND / 20);
+            net.start_all(0..2);
+            net.wait_until(MINUTE, |net| net.hosts.iter().all(|host| host.durable >= records));
+            restart_with_defaults(&mut net, 0..2);
+            let rules = first_rules(&mut net, 2 * MINUTE);
+            net.pay(0, 1, 1);
+            net.assert_equal_states();
+            rules
+        });
+        // A vote alone binds nobody.
+        let [unstarted, voted, notarized @ ..] = outcomes;
+        assert!([version, rules::NEWEST].contains(&voted), "{outcomes:?}");
+        assert_eq!((unstarted, notarized), (rules::NEWEST, [version; 3]));
+    }
 }

@@ -45,18 +45,6 @@ fn new_network_starts_with_the_chosen_rules() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn new_network_falls_back_to_rules_2() {
-    for wanted in [[3, 3, 2, 2], [2, 3, 3, 2], [2, 2, 3, 3]] {
-        let mut net = begin(wanted);
-        await_epoch(&mut net, 1);
-        assert_rules(&net, rules::RECONFIGURATION, 1);
-        net.open_table_with_pass_bet(100);
-        net.roll(1);
-    }
-}
-
-#[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_newest_rules_wait_for_an_outdated_validator() {
     for supported in [rules::RECONFIGURATION, rules::HOSTED, rules::REDRAW] {
         let mut net = Network::validators(4).rules(rules::FIRST).start();

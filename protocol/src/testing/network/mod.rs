@@ -138,7 +138,10 @@ impl Network {
         let node = Node::new(setup, self.now, records).unwrap();
         #[cfg(feature = "simulation")]
         let node = Node::simulated(setup, &self.simulation, self.now, records).unwrap();
-        host.node.insert(node).begin_with_rules(self.first_rules);
+        let node = host.node.insert(node);
+        if self.first_rules != rules::NEWEST {
+            node.begin_with_rules(self.first_rules);
+        }
         self.perform_actions(index);
         if self.has_clocks {
             self.deliver(index, Event::WallClock { unix_ms: self.unix_ms() });

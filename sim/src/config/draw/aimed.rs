@@ -123,7 +123,7 @@ fn small(drawn: &RunConfig, faulty_ms: u64) -> RunConfig {
         workload: drawn.workload,
         faulty_ms,
         stabilises_ms: faulty_ms,
-        ..RunConfig::default()
+        ..RunConfig::dealt()
     };
     config.link.datagram = drawn.link.datagram;
     config.link.clear = drawn.link.clear;
@@ -271,7 +271,7 @@ fn with_small_budgets(seed: u64, rng: &mut Rng) -> RunConfig {
 /// Returns a short run without faults in which every player has chips.
 fn loaded(seed: u64, first_rules: u32) -> RunConfig {
     let mut config =
-        RunConfig { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::default() };
+        RunConfig { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::dealt() };
     config.rules = Some(first_rules);
     config.link.clear = true;
     config.workload.every_ms = 40;
@@ -282,7 +282,7 @@ fn loaded(seed: u64, first_rules: u32) -> RunConfig {
 /// Players and honest validators want more tables than there are unreserved slots.
 fn few_table_slots(seed: u64) -> RunConfig {
     let mut config =
-        RunConfig { seed, players: 4, rules: Some(rules::NEWEST), ..RunConfig::default() };
+        RunConfig { seed, players: 4, rules: Some(rules::NEWEST), ..RunConfig::dealt() };
     config.dice_key = DiceKeySource::Chain;
     config.link.clear = true;
     config.workload.tables = 16;
@@ -343,7 +343,7 @@ fn upgrading(seed: u64, first_rules: u32) -> RunConfig {
 /// One bucket of the state outgrows a message, and an absent node has to fetch it. So many
 /// transactions leave no CPU time for other faults.
 fn crowded(seed: u64) -> RunConfig {
-    let mut config = RunConfig { seed, players: 1, stand_in: true, ..RunConfig::default() };
+    let mut config = RunConfig { seed, players: 1, stand_in: true, ..RunConfig::dealt() };
     config.rules = Some(rules::NEWEST);
     config.link.clear = true;
     config.link.latency = Latency::Constant { micros: 2_000 };

@@ -42,8 +42,7 @@ impl RunConfig {
         // An aim may need blocks while an honest founder is away.
         if config.byzantine > 0 && aim.is_none() && config.rules > Some(rules::FIRST) {
             let mut rng = root(seed).fork("drawn founders");
-            let odds =
-                [(Script::OlderRules, 2), (Script::FalseGreetings, 3), (Script::NamedRules, 3)];
+            let odds = [(Script::OlderRules, 2), (Script::FalseGreetings, 3)];
             config.scripts.extend(odds.iter().filter(|it| rng.below(it.1) == 0).map(|it| it.0));
         }
         // Other runs are over before the real wait, and would have no rolls.
@@ -56,7 +55,7 @@ impl RunConfig {
     /// Draws one feature after the other. Some attacks have an aim.
     fn drawn_independently(seed: u64) -> (Self, Option<Aim>) {
         let mut rng = root(seed).fork("configuration");
-        let mut base = Self { seed, ..Self::default() };
+        let mut base = Self { seed, ..Self::dealt() };
         base.nodes = match rng.below(50) {
             0..45 => 4 + rng.below(4),
             45..49 => 8 + rng.below(7),

@@ -7,10 +7,8 @@
 //! timeline = "at 2s partition 0,1 from 2,3; at 5s heal"
 //! ```
 
-mod ambiguous;
 mod mistakes;
-mod newest;
-mod options;
+pub(crate) mod options;
 mod plain;
 mod timeline;
 pub mod units;
@@ -27,7 +25,6 @@ use super::size::fits_in_memory;
 
 #[doc(hidden)]
 pub use mistakes::suggest_flaw;
-pub(crate) use newest::dealer_flaw;
 pub use options::NetworkOptions;
 pub(crate) use options::{KEYS, parse_timeline};
 pub use timeline::Timeline;
@@ -45,6 +42,15 @@ const LIST_EXPANSION: usize = 32;
 /// memory. A valid scenario has at most a few hundred.
 const MAX_STRUCTURE_TOKENS: usize = 1 << 16;
 
+/// The keys that set the same option.
+const SYNONYMS: [[&str; 2]; 5] = [
+    ["strategy", "strategies"],
+    ["flaw", "flaws"],
+    ["scale", "scaled"],
+    ["script", "scripts"],
+    ["loss", "loss-ppm"],
+];
+
 const TOO_LARGE: &str = "it is too large for a scenario: check the file name";
 
 /// A parsed scenario file.
@@ -60,6 +66,25 @@ struct Entry {
     line: usize,
     key: String,
     value: String,
+}
+
+impl Entry {
+    /// Refuses a second value for the option of an `earlier` line.
+    fn check_against(&self, earlier: &Self) -> anyhow::Result<()> {
+        let Self { line, key, value } = self;
+        let are = |keys: [&str; 2]| keys.contains(&&**key) && keys.contains(&&*earlier.key);
+        ensure!(
+            !SYNONYMS.into_iter().any(are),
+            "line {line}: {key} and {} in line {} are one option: write only one of them",
+            earlier.key,
+            earlier.line
+        );
+        ensure!(
+            !are(["clear", "sealed"]) || *value != earlier.value,
+            "line {line}: clear and sealed are opposites: write either clear = true or sealed = true"
+        );
+        Ok(())
+    }
 }
 
 impl Scenario {
@@ -88,7 +113,9 @@ impl Scenario {
             NetworkOptions::default()
                 .fill(&key, &value)
                 .with_context(|| format!("line {line}: {key}"))?;
-            scenario.entries.push(Entry { line, key, value });
+            let entry = Entry { line, key, value };
+            scenario.entries.iter().try_for_each(|earlier| entry.check_against(earlier))?;
+            scenario.entries.push(entry);
         }
         Ok(scenario)
     }
@@ -115,7 +142,15 @@ impl Scenario {
         }
         let mut options = self.filled(flags, None)?;
         options.timeline = options.timeline.or_else(|| self.timeline.clone());
-        options.config(options.seed())?;
+        let config = options.config(options.seed())?;
+        for Entry { line, key, .. } in self.entries.iter().filter(|entry| entry.value == "false") {
+            let cause = match key.as_str() {
+                "datagram" if config.link.datagram && !flags.datagram => "profile or topology",
+                "private" if config.private && !flags.private => "exclusions",
+                _ => continue,
+            };
+            bail!("line {line}: {key} = false has no effect: remove it, or change the {cause}");
+        }
         Ok(options)
     }
 
@@ -264,11 +299,48 @@ mod tests {
 
     #[test]
     fn limits_and_scripts_have_their_own_keys() {
-        let own = config("scale = ['short-timers', 'small-blocks']\nscript = 'rollback'").unwrap();
+        let own =
+            config("scale = ['short-timers', 'small-blocks']\nscript = 'first-roll'").unwrap();
         assert_eq!((own.flaws.len(), own.scaled.len(), own.scripts.len()), (0, 2, 1));
-        assert_eq!(config("flaw = ['small-blocks', 'rollback', 'short-timers']"), Ok(own));
+        assert_eq!(config("flaw = ['small-blocks', 'first-roll', 'short-timers']"), Ok(own));
         let error = config("script = 'short-timers'").unwrap_err();
         assert!(error.starts_with("line 1: script: \"short-timers\" is not one of"), "{error}");
+    }
+
+    #[test]
+    fn a_retired_script_is_dropped() {
+        assert_eq!(config("script = ['named-rules']"), Ok(RunConfig::default()));
+    }
+
+    #[test]
+    fn false_turns_the_encryption_of_links_on_or_off() {
+        for (text, is_clear) in [
+            ("sealed = false", true),
+            ("clear = true\nsealed = false", true),
+            ("nodes = 70\nclear = false", false),
+            ("nodes = 70\ndatagram = false\nprivate = false\nstand-in = false", true),
+        ] {
+            assert_eq!(config(text).unwrap().link.clear, is_clear, "{text}");
+        }
+        let flags = NetworkOptions { sealed: true, ..NetworkOptions::default() };
+        assert!(!config_with("sealed = false", &flags).unwrap().link.clear);
+    }
+
+    #[test]
+    fn lines_without_effect_or_with_two_meanings_are_refused() {
+        for (text, advice) in [
+            ("strategy = 'censor'\nstrategies = ['equivocate']", "write only one of them"),
+            ("loss_ppm = 7\nloss = '1%'", "write only one of them"),
+            ("clear = true\nsealed = true", "write either clear = true or sealed = true"),
+            ("clear = false\nsealed = false", "write either clear = true or sealed = true"),
+            ("profile = 'ble'\ndatagram = false", "change the profile or topology"),
+            ("exclusions = 1\nprivate = false", "change the exclusions"),
+            ("\nlatency = '1..2s'", "write 1s..2s or 1ms..2s"),
+            ("\nevery = 1.000", "write 1000 or 1"),
+        ] {
+            let error = config(text).unwrap_err();
+            assert!(error.starts_with("line 2: ") && error.ends_with(advice), "{error}");
+        }
     }
 
     #[test]

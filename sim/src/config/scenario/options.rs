@@ -12,8 +12,8 @@ use super::Timeline;
 use super::units::{self, Amount, number};
 use crate::adversary::{self, How};
 use crate::config::{
-    DiceKeySource, Faults, LinkConfig, PartialConfig, Profile, RADIO_VIEWS, RunConfig, Scaled,
-    Scheduler, Script, parse_topology,
+    DiceKeySource, Faults, LinkConfig, MILLION, PartialConfig, Profile, RADIO_VIEWS, RunConfig,
+    Scaled, Scheduler, Script, parse_topology,
 };
 use crate::latency::Latency;
 use crate::topology::Topology;
@@ -85,7 +85,8 @@ pub struct NetworkOptions {
     /// Number of hostile players; they run full nodes
     #[arg(long, value_name = "PLAYERS")]
     pub hostile_players: Option<u16>,
-    /// Number of hostile validators, or their share, such as 33%, which is rounded down
+    /// Number of hostile validators, or their share, such as 33%, which is rounded down but
+    /// not to 0
     #[arg(long, value_parser = units::amount)]
     pub byzantine: Option<Amount>,
     /// Strategy of the hostile validators; see `strategies`. Adds whatever the strategy requires,
@@ -181,7 +182,7 @@ pub struct NetworkOptions {
     #[arg(long, value_name = "EVENTS", value_parser = parse_timeline)]
     pub timeline: Option<Timeline>,
     /// Source of the dice key in epoch 0. Later rules than 1 generate their own, so `dealer` implies
-    /// rules 1 [default: chain, unless the rules are older or chosen]
+    /// rules 1 [default: chain; dealer with more than 128 validators]
     #[arg(long, value_enum)]
     pub dice_key: Option<DiceKeySource>,
     /// Number of craps tables
@@ -219,6 +220,7 @@ impl NetworkOptions {
         self.set_scheduler(&mut config);
         super::mistakes::check_flaws(&config)?;
         config.check()?;
+        self.check_effects(&config)?;
         Ok(config)
     }
 
@@ -242,6 +244,9 @@ impl NetworkOptions {
             changes: self.changes.or(base.map(|base| base.changes)).unwrap_or(0),
             exclusions: self.exclusions.or(base.map(|base| base.exclusions)).unwrap_or(0),
             rolls: self.rolls.or(base.map(|base| base.workload.rolls)).unwrap_or(0),
+            attacks_among_drawn: (self.draw || is_copy)
+                && !matches!(self.byzantine, None | Some(Amount::Count(0) | Amount::Share(0))),
+            only_checks: false,
         }
     }
 
@@ -264,8 +269,12 @@ impl NetworkOptions {
             "views" => fill(&mut self.views, number(value)?),
             "latency" => fill(&mut self.latency, units::latency(value)?),
             "datagram" => self.datagram |= switch(value)?,
-            "clear" => self.clear |= switch(value)? && !self.sealed,
-            "sealed" => self.sealed |= switch(value)? && !self.clear,
+            "clear" | "sealed" => {
+                let is_clear = switch(value)? == (key == "clear");
+                if !self.clear && !self.sealed {
+                    (self.clear, self.sealed) = (is_clear, !is_clear);
+                }
+            }
             "stand-in" => self.stand_in |= switch(value)?,
             "scheduler" => fill(&mut self.scheduler, choice(value)?),
             "private" => self.private |= switch(value)?,
@@ -322,6 +331,13 @@ impl NetworkOptions {
         if config.nodes >= GATHERING_NODES && !self.is_predefined() {
             config.gathers_from = config.gathers_from.or(Some(GATHERING_NODES));
         }
+        if self.draw
+            && self.nodes.is_none()
+            && let Some(Amount::Share(ppm @ 1..)) = self.byzantine
+        {
+            let enough = u16::try_from(MILLION.div_ceil(ppm)).unwrap_or(u16::MAX);
+            config.nodes = config.nodes.max(enough);
+        }
         let byzantine = self.byzantine.map(|amount| amount.of(config.nodes));
         set(&mut config.byzantine, byzantine);
         let least = byzantine.unwrap_or(u16::from(!self.strategies.is_empty()));
@@ -364,7 +380,8 @@ impl NetworkOptions {
         config.scripts.extend(&self.scripts);
     }
 
-    /// Either option replaces both drawn values.
+    /// Either option replaces both drawn values. Other networks get the newest rules and a generated
+    /// dice key, as far as neither the options nor a file decide them.
     fn set_rules(&self, config: &mut RunConfig) -> anyhow::Result<()> {
         let is_chosen = self.rules.is_some() || self.upgrade.is_some();
         if self.draw && (is_chosen || usize::from(config.nodes) > MEMBERS) {
@@ -376,6 +393,15 @@ impl NetworkOptions {
         }
         config.rules = self.rules.or(config.rules);
         config.upgrade_ms = self.upgrade.map(millis).transpose()?.or(config.upgrade_ms);
+        let is_free = |pointer| !self.base.as_ref().is_some_and(|base| base.fixes(pointer));
+        if !self.draw && config.calm_script().is_none() {
+            if self.dice_key.is_none() && is_free("/dice_key") {
+                config.fit_dice_key();
+            }
+            if self.rules.is_none() && is_free("/rules") {
+                config.fit_rules();
+            }
+        }
         Ok(())
     }
 
@@ -535,7 +561,7 @@ fn fill_choices<T: ValueEnum>(choices: &mut Vec<T>, value: &str) -> anyhow::Resu
 }
 
 fn listed(value: &str) -> impl Iterator<Item = &str> {
-    value.split(',').map(str::trim).filter(|name| !name.is_empty())
+    value.split(',').map(str::trim).filter(|name| !name.is_empty() && !Script::is_retired(name))
 }
 
 fn switch(value: &str) -> anyhow::Result<bool> {
@@ -551,7 +577,7 @@ fn choice<T: ValueEnum>(value: &str) -> anyhow::Result<T> {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use clap::{CommandFactory as _, Parser};
 
     use super::*;
@@ -562,7 +588,7 @@ pub(super) mod tests {
         options: NetworkOptions,
     }
 
-    pub(in super::super) fn options(line: &str) -> NetworkOptions {
+    pub(crate) fn options(line: &str) -> NetworkOptions {
         Line::parse_from(["run"].into_iter().chain(line.split_whitespace())).options
     }
 
@@ -607,19 +633,18 @@ pub(super) mod tests {
             assert_eq!(config(&format!("--flaw {limits}")), scaled);
             assert_eq!(serde_json::to_value(limits).unwrap(), limits.to_string());
         }
-        // The scripts of calm runs refuse an unsuitable network.
-        let network = "--players 4 --light 3 --rules 4 --dice-key chain";
-        let config = |line: &str| config(&format!("{network} {line}"));
+        let config = |line: &str| options(line).config(1).map_err(|error| error.to_string());
         for script in Script::value_variants() {
-            let scripted = config(&format!("--script {script}"));
-            let mut expected = RunConfig { scripts: [*script].into(), ..config("") };
-            if *script == Script::KeptShares {
-                expected.byzantine = 1;
-                expected.gathers_from = Some(1);
+            // Most scripts refuse one of these networks.
+            let networks = ["--nodes 1 --players 4 --light 3", "", "--byzantine 1"];
+            let networks = networks.into_iter().chain(["--private --relays 1 --absent 1s"]);
+            let mut scripted = Vec::new();
+            for network in networks {
+                let named = config(&format!("{network} --script {script}"));
+                assert_eq!(config(&format!("{network} --flaw {script}")), named);
+                scripted.extend(named);
             }
-            expected.byzantine += u16::from(script.has_hostile_leaders());
-            assert_eq!(scripted, expected);
-            assert_eq!(config(&format!("--flaw {script}")), scripted);
+            assert_eq!(scripted[0].scripts, [*script].into());
             assert_eq!(serde_json::to_value(script).unwrap(), script.to_string());
         }
     }

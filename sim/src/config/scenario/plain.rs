@@ -99,7 +99,7 @@ mod tests {
             "--nodes 31 --latency 60s",
             "--nodes 31 --profile lan",
             "--nodes 31 --scale short-timers",
-            "--nodes 31 --script overload",
+            "--nodes 31 --byzantine 1 --script overload",
         ] {
             assert_eq!(config(line), options(line).config(1).unwrap(), "{line}");
         }

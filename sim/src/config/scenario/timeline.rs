@@ -151,7 +151,7 @@ impl Event {
             ["disk", "full", nodes @ ..] => Self::DiskFull(Nodes::parse(nodes)?),
             ["clock", "jump", words @ ..] => {
                 let (nodes, by) = split(words, "by");
-                let by = by.context("say how far, as in \"clock jump 1 by -30s\"")?.concat();
+                let by = by.context("say how far, as in \"clock jump 1 by -30s\"")?.join(" ");
                 let ms = (micros(&[by.strip_prefix(['+', '-']).unwrap_or(&by)])? / 1_000) as i64;
                 let by_ms = if by.starts_with('-') { -ms } else { ms };
                 Self::ClockJump { nodes: Nodes::parse(nodes)?, by_ms }

@@ -1,5 +1,5 @@
 //! Parsers for the values of options: times, rates, counts and latencies with human units. They
-//! are case-insensitive, ignore spaces, and use integers only.
+//! are case-insensitive, allow a space before a unit, and use integers only.
 
 use std::time::Duration;
 
@@ -30,16 +30,24 @@ impl Amount {
 
 /// Parses a time such as `500ms`, `1.5s`, `10m`, `2h` or `1h30m`.
 pub fn duration(text: &str) -> anyhow::Result<Duration> {
-    let time =
-        duration::parse(&compact(text)).filter(|time| u64::try_from(time.as_micros()).is_ok());
-    time.with_context(|| {
-        format!("{:?} is not a time: write it as 500ms, 1.5s, 10m or 2h", text.trim())
-    })
+    let compact = compact(text)?;
+    let time = duration::parse(&compact).filter(|time| u64::try_from(time.as_micros()).is_ok());
+    let text = text.trim();
+    let time = time
+        .with_context(|| format!("{text:?} is not a time: write it as 500ms, 1.5s, 10m or 2h"))?;
+    let units = compact.split(|symbol: char| !symbol.is_alphabetic());
+    let sizes = units.filter_map(|unit| duration::parse(&format!("1{unit}")));
+    ensure!(
+        sizes.is_sorted_by(|larger, smaller| larger > smaller),
+        "{text:?} has two times: write their sum, {time:?}, or a range of latencies as 20ms..80ms"
+    );
+    Ok(time)
 }
 
 /// Parses a time like [`duration`], or a plain number of milliseconds.
 pub fn milliseconds(text: &str) -> anyhow::Result<Duration> {
-    scaled(&compact(text), 1_000).map_or_else(|| duration(text), |it| Ok(Duration::from_micros(it)))
+    let micros = scaled(&compact(text)?, 1_000);
+    micros.map_or_else(|| duration(text), |micros| Ok(Duration::from_micros(micros)))
 }
 
 /// Parses a latency: constant (`5ms`), uniform (`20ms..80ms`) or log-normal with a median
@@ -49,15 +57,22 @@ pub fn latency(text: &str) -> anyhow::Result<Latency> {
     if let Some(median) = text.trim().strip_prefix('~') {
         return Ok(Latency::LogNormal { median: micros(median)? });
     }
-    Ok(match text.split_once("..") {
-        Some((least, most)) => Latency::Uniform { least: micros(least)?, most: micros(most)? },
-        None => Latency::Constant { micros: micros(text)? },
-    })
+    let Some((least, most)) = text.split_once("..") else {
+        return Ok(Latency::Constant { micros: micros(text)? });
+    };
+    let range = Latency::Uniform { least: micros(least)?, most: micros(most)? };
+    let (least, most) = (compact(least)?, compact(most)?);
+    let unit = most.trim_start_matches(|symbol: char| !symbol.is_alphabetic());
+    ensure!(
+        ["", "ms"].contains(&unit) || scaled(&least, 1_000).is_none_or(|micros| micros == 0),
+        "{least} needs a unit: write {least}{unit}..{most} or {least}ms..{most}"
+    );
+    Ok(range)
 }
 
 /// Parses a rate such as `2%`, `0.5%` or `100ppm`, and returns it in parts per million.
 pub fn rate(text: &str) -> anyhow::Result<u32> {
-    let compact = compact(text);
+    let compact = compact(text)?;
     let ppm = match (compact.strip_suffix('%'), compact.strip_suffix("ppm")) {
         (Some(percent), _) => scaled(percent, 10_000),
         (None, Some(ppm)) => scaled(ppm, 1),
@@ -87,8 +102,31 @@ pub fn number<T: TryFrom<u64>>(text: &str) -> anyhow::Result<T> {
     T::try_from(number).ok().with_context(|| format!("{number} is too large"))
 }
 
-fn compact(text: &str) -> String {
-    text.split_whitespace().collect::<String>().to_lowercase()
+/// Removes the spaces. Refuses two numbers in a row, and a dot that may separate thousands.
+fn compact(text: &str) -> anyhow::Result<String> {
+    let words = || text.split_whitespace();
+    let is_digit = |symbol: char| symbol.is_ascii_digit();
+    let compact = words().collect::<String>().to_lowercase();
+    ensure!(
+        !words()
+            .zip(words().skip(1))
+            .any(|(left, right)| { left.ends_with(is_digit) && right.starts_with(is_digit) }),
+        "{:?} has two numbers: write one, as in {compact}, or a range of latencies as 20ms..80ms",
+        text.trim()
+    );
+    // Three decimals are usual for seconds and percentages, but not for these units.
+    let number = compact.trim_end_matches(char::is_alphabetic);
+    let unit = &compact[number.len()..];
+    if ["", "ms", "us", "µs", "μs", "ppm"].contains(&unit)
+        && let Some((whole, fraction)) = number.split_once('.')
+        && matches!((whole.parse::<u16>(), fraction.len()), (Ok(1..1_000), 3))
+        && fraction.chars().all(is_digit)
+    {
+        let short = number.trim_end_matches('0').trim_end_matches('.');
+        let decimal = if short == number { format!("{number}0") } else { short.to_owned() };
+        bail!("the dot may separate thousands: write {whole}{fraction}{unit} or {decimal}{unit}");
+    }
+    Ok(compact)
 }
 
 fn scaled(number: &str, scale: u64) -> Option<u64> {
@@ -117,6 +155,25 @@ mod tests {
         assert_eq!(["2%", "0.5 %", "100%", "7PPM", "0"].map(ppm), expected.map(Some));
         assert_eq!(["101%", "0.02", "2", "%", "1000001ppm"].map(ppm), [None; 5]);
         assert_eq!([4, 7, 300].map(|nodes| amount("33%").unwrap().of(nodes)), [1, 2, 99]);
+    }
+
+    #[test]
+    fn a_quantity_with_two_meanings_is_refused_with_both_spellings() {
+        for (text, advice) in [
+            ("1..2s", "write 1s..2s or 1ms..2s"),
+            ("20ms 80ms", "write their sum, 100ms, or a range of latencies as 20ms..80ms"),
+            ("20 80", "write one, as in 2080, or a range of latencies as 20ms..80ms"),
+            ("5ms..1.500ms", "write 1500ms or 1.5ms"),
+            ("~1.125", "write 1125 or 1.1250"),
+        ] {
+            let error = latency(text).unwrap_err().to_string();
+            assert!(error.ends_with(advice), "{error}");
+        }
+        assert!(duration("1 30m").is_err() && rate("1.000ppm").is_err() && rate("1 5%").is_err());
+        for text in ["20 .. 80 ms", "0..1s", "1s..2s", "~ 0.125ms", "1.1250", "1.250s", "1m 30s"] {
+            assert!(latency(text).is_ok(), "{text}");
+        }
+        assert_eq!(rate("1.125%").unwrap(), 11_250);
     }
 
     #[test]

@@ -255,8 +255,7 @@ mod tests {
 
     #[test]
     fn failed_runs_and_missing_samples_are_not_measured() {
-        let config =
-            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let mut reports = vec![config.run().report; 5];
         for (report, ms) in reports.iter_mut().zip([40, 10, 20, 90, 900]) {
             report.timing = Default::default();

@@ -162,7 +162,6 @@ impl Host {
                 let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
                 let records = self.journal[begins.0 as usize..].to_vec();
                 let mut node = Node::simulated(setup, &simulation, now, records)?;
-                node.begin_with_newest_rules();
                 node.enable_diagnostics();
                 if plan.offloads {
                     node.enable_offloading();

@@ -116,6 +116,7 @@ pub(super) fn pages(
     let records = journal[setup.begins.0 as usize..].to_vec();
     let node = Node::simulated(setup, &Simulation { flaws, ..clear_links() }, Time::ZERO, records)?;
     let mut rig = Rig::new(node, script.genesis.network());
+    rig.machine.begin_with_rules(bitcraps_protocol::chain::rules::FIRST);
     rig.journal = journal.to_vec();
     let link = rig.join(rng)?;
     for (from, page) in (0..).zip(script.ends.chunks(1)) {

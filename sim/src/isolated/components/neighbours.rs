@@ -177,6 +177,8 @@ pub(super) fn node(genesis: &Genesis, own: &Identity, keys: StoredKeys, now: Tim
     let setup = Setup::new(genesis.clone(), own.keypair.clone(), own.address.proof, seed);
     let simulation = Simulation { signatures: STAND_IN, clear_links: true, ..Default::default() };
     let mut node = Node::simulated(Setup { keys, ..setup }, &simulation, now, [])?;
+    // The tests script the blocks of epoch 0.
+    node.begin_with_rules(bitcraps_protocol::chain::rules::FIRST);
     node.handle(now, Event::WallClock { unix_ms: START.0 + now.as_micros() / 1_000 });
     Ok(node)
 }

@@ -249,10 +249,12 @@ impl Script {
     }
 }
 
-/// Starts a full node with real signatures from `journal`, at the position in `setup`.
+/// Starts a full node with real signatures from `journal`, at the position in `setup`. Like a
+/// script, a new network has rules 1.
 pub(super) fn start(setup: Setup, journal: &[Record]) -> Result<Rig<Node>> {
     let (network, records) = (setup.genesis.network(), journal[setup.begins.0 as usize..].to_vec());
     let mut rig = Rig::new(Node::simulated(setup, &clear_links(), Time::ZERO, records)?, network);
+    rig.machine.begin_with_rules(rules::FIRST);
     rig.journal = journal.to_vec();
     rig.give(Event::WallClock { unix_ms: START.0 }).map(|()| rig)
 }

@@ -13,7 +13,7 @@ use crate::run::Watch;
 
 fn config() -> RunConfig {
     let mut config =
-        RunConfig { faulty_ms: 600, stabilises_ms: 600, blocks: 2, ..RunConfig::default() };
+        RunConfig { faulty_ms: 600, stabilises_ms: 600, blocks: 2, ..RunConfig::dealt() };
     config.link.clear = true;
     config.workload.every_ms = 10;
     config

@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn the_default_network_gets_three_seconds_after_an_outage_and_then_two() {
-        let mut world = World::create(RunConfig::default(), None, Extensions::default());
+        let mut world = World::create(RunConfig::dealt(), None, Extensions::default());
         world.stop(3);
         let (first, later) = Calm::new(&mut world).outage_bounds();
         assert!(first.total() <= Duration::from_secs(3), "{first}");

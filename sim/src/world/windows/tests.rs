@@ -24,7 +24,7 @@ fn config(seed: u64) -> RunConfig {
         stabilises_ms: 1_000,
         offloading: seed == 1,
         scheduler: Scheduler::Windows,
-        ..RunConfig::default()
+        ..RunConfig::dealt()
     };
     if seed == 2 {
         config.link.datagram = true;
@@ -65,7 +65,7 @@ fn a_violation_is_the_same_on_any_number_of_threads() {
 
 /// Returns the times at which each node receives frames, syncs and finalizes blocks.
 fn history(scheduler: Scheduler, trace: &Path) -> (String, Vec<(u16, u64, Kind, u64)>) {
-    let config = RunConfig { scheduler, faulty_ms: 1_000, ..RunConfig::default() };
+    let config = RunConfig { scheduler, faulty_ms: 1_000, ..RunConfig::dealt() };
     let outcome =
         Runner::new().watch(Watch { trace: Some(trace), ..Watch::default() }).run(&config);
     let kinds = [Kind::Received, Kind::Persisted, Kind::Finalized];

@@ -78,7 +78,7 @@ fn describe(cause: StallCause, waited: Duration, description: String) -> StallVi
             "compare the validators' releases, and report this with `bitcraps bugreport`"
         }
         StallCause::FirstRules => {
-            "start all founders with the same --first-rules, and update those that lack these rules"
+            "have the founders that ask for older rules install the latest release, and restart"
         }
         StallCause::FailedViews => {
             "timeouts adapt to slow links; if this lasts, run `bitcraps doctor` on the validators"

@@ -207,8 +207,7 @@ impl Machine {
         };
         // Views follow the clock, so it must pass those of the last jump.
         self.now = self.now + std::time::Duration::from_secs(5);
-        let mut node = Node::new(setup, self.now, recovery.by_ref()).ok()?;
-        node.begin_with_newest_rules();
+        let node = Node::new(setup, self.now, recovery.by_ref()).ok()?;
         Some((node, recovery.finish().ok()?))
     }
 

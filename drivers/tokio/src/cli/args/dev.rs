@@ -23,11 +23,11 @@ pub(crate) struct Dev {
     /// Run each node in a separate process
     #[arg(long)]
     pub(crate) processes: bool,
-    /// Save the receipt of every roll in this directory
+    /// Save the receipt of every roll in this directory, with the `genesis` that verifies them
     #[arg(long, value_name = "DIR")]
     pub(crate) receipts: Option<PathBuf>,
-    /// Generate the dice key on this machine instead of by distributed key generation. Insecure:
-    /// whoever runs this could predict every roll
+    /// Put a dice key from this machine into the genesis. Up to 128 validators replace it with their
+    /// own before the first roll
     #[arg(long)]
     pub(crate) insecure_dealer: bool,
     /// Serve the web page on this address, or off. With no address, other machines on the network

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use bitcraps_host::api::IdempotencyKey;
-use bitcraps_protocol::chain::rules;
 use clap::{Args, Subcommand};
 
 use super::any_chips;
@@ -173,13 +172,8 @@ pub(crate) struct NewNetwork {
     /// Where to write the genesis file [default: genesis in the data directory]
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Start with exactly this version of the protocol rules: 4 for friends with release 0.4 or
-    /// 0.5, or 5 so that no founder can lower it [default: the newest that the founders support]
-    #[arg(long, value_name = "N")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(rules::NEWEST)))]
-    pub(crate) first_rules: Option<u32>,
-    /// Generate the dice key on this machine instead of by distributed key generation. Insecure:
-    /// whoever runs this could predict every roll
+    /// Generate the dice key on this machine, which more than 128 validators need. Insecure: whoever
+    /// runs this could predict their rolls. Fewer validators replace the key before the first roll
     #[arg(long)]
     pub(crate) insecure_dealer: bool,
     /// Make the network private: its traffic is encrypted with a key that only invited members get.

@@ -1,5 +1,5 @@
-//! The first rules of a new network (`docs/epochs.md`, "First rules"): passes the other founders'
-//! greetings and proposals to the chain's policy, and explains a disagreement.
+//! The first rules of a new network (`docs/epochs.md`, "First rules"): notes what the other founders
+//! announce and propose, only to explain a disagreement. Nothing here changes a vote on them.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -14,31 +14,17 @@ use crate::identity::{Epoch, PeerId};
 use crate::node::full::Node;
 
 impl Node {
-    /// Starts a network that has no blocks with the newest rules that its validators support. Has
-    /// no effect on a network that has blocks. Call it at every start.
-    pub const fn begin_with_newest_rules(&mut self) {
-        self.begin_with_rules(rules::NEWEST);
-    }
-
-    /// Like [`begin_with_newest_rules`](Self::begin_with_newest_rules), with no rules later than
-    /// `version`. With [`rules::FIRST`], the network stays in epoch 0.
-    pub const fn begin_with_rules(&mut self, version: u32) {
+    /// Starts a network that has no blocks with these rules instead of the newest. With
+    /// [`rules::FIRST`], it stays in epoch 0. Call it at every start, on every founder.
+    #[cfg(any(test, feature = "simulation"))]
+    pub fn begin_with_rules(&mut self, version: u32) {
         self.chain.want_start_with(version);
-    }
-
-    /// Like [`begin_with_rules`](Self::begin_with_rules), but this validator votes for no older
-    /// rules either, whatever the others announce. It still follows a quorum that outvotes it.
-    pub const fn require_first_rules(&mut self, version: u32) {
-        self.chain.founding_mut().want(version, true);
     }
 
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
         // Every release that greets has rules 2.
-        self.note_release(peer, version.max(rules::RECONFIGURATION));
-    }
-
-    fn note_release(&mut self, peer: PeerId, version: u32) {
+        let version = version.max(rules::RECONFIGURATION);
         let validator = self.consensus.validators().index(&peer);
         // A circuit can claim any name.
         let validator = validator.filter(|index| Some(*index) != self.consensus.index());
@@ -49,10 +35,10 @@ impl Node {
         let Some(validator) = validator else { return };
         let mut needed = self.chain.state().rules();
         if self.consensus.finalized().height == Height(0) && self.consensus.epoch() == Epoch(0) {
-            self.chain.founding_mut().on_greeting(validator, version);
+            self.epochs.note_founder(validator, version.min(self.chain.first_rules()));
             // A player without blocks is more likely joining an existing network.
             if self.consensus.index().is_some() {
-                needed = self.chain.founding().wanted();
+                needed = self.chain.first_rules();
             }
         }
         if is_news && version < needed {
@@ -69,23 +55,20 @@ impl Node {
             return;
         }
         let Some(version) = self.chain.first_rules_of(block) else { return };
-        let leader = self.consensus.validators().leader(view);
-        if self.consensus.is_leader() {
-            self.chain.founding_mut().on_own_proposal(version);
-        } else if let Some(peer) = self.validator(leader) {
-            self.chain.founding_mut().on_proposal(leader, version, self.mesh.is_linked(peer));
-            let quorum = self.consensus.validators().quorum();
-            if let Some(implied) = self.chain.founding().implied_greeting(leader, quorum) {
-                self.note_release(peer, implied);
-            }
+        if !self.consensus.is_leader() {
+            self.epochs.note_founder(self.consensus.validators().leader(view), version);
         }
+    }
+
+    /// The founders whose latest greeting or proposal has other first rules, with those rules.
+    fn dissenters(&self) -> impl Iterator<Item = (ValidatorIndex, u32)> {
+        self.epochs.founders().filter(|(_, version)| *version != self.chain.first_rules())
     }
 
     /// Reports if the first block, which has just become final, has other founders' rules.
     pub(crate) fn report_first_rules(&mut self) {
-        let (rules, wanted) = (self.chain.state().rules(), self.chain.founding().wanted());
-        let dissenters =
-            self.chain.founding().dissenters().filter(|(_, version)| *version == rules);
+        let (rules, wanted) = (self.chain.state().rules(), self.chain.first_rules());
+        let dissenters = self.dissenters().filter(|(_, version)| *version == rules);
         let validators: Vec<_> = dissenters.map(|(founder, _)| founder).collect();
         if !validators.is_empty() && self.consensus.index().is_some() {
             let diagnostic = Diagnostic::OtherFirstRules { rules, wanted, validators };
@@ -101,9 +84,8 @@ impl Node {
         {
             return None;
         }
-        let founding = self.chain.founding();
         let mut by_rules: BTreeMap<u32, Vec<ValidatorIndex>> = BTreeMap::new();
-        for (founder, rules) in founding.dissenters() {
+        for (founder, rules) in self.dissenters() {
             by_rules.entry(rules).or_default().push(founder);
         }
         if by_rules.is_empty() {
@@ -112,9 +94,9 @@ impl Node {
         let wishes = by_rules.iter().map(|(rules, who)| format!("{} for {rules}", Validators(who)));
         let description = format!(
             "the founders disagree about the first rules: this one asks for rules {}, {}",
-            founding.wanted(),
+            self.chain.first_rules(),
             wishes.collect::<Vec<_>>().join(", ")
         );
-        Some((founding.dissenters().map(|(founder, _)| founder).collect(), description))
+        Some((self.dissenters().map(|(founder, _)| founder).collect(), description))
     }
 }

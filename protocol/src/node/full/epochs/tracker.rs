@@ -34,6 +34,8 @@ pub(crate) struct Epochs {
     accusations: BTreeMap<PeerId, (View, Accusation)>,
     /// The validators of this epoch whose latest greeting named older rules, with that version.
     outdated: BTreeMap<PeerId, u32>,
+    /// The first rules that each other founder has last announced or proposed.
+    founders: BTreeMap<ValidatorIndex, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
     /// Whether the operator has named no version, so that rules 4 are welcome too.
@@ -51,6 +53,7 @@ impl Epochs {
             reported: BTreeSet::new(),
             accusations: BTreeMap::new(),
             outdated: BTreeMap::new(),
+            founders: BTreeMap::new(),
             requested_rules: None,
             accepts_older_upgrade: false,
             removes_dealers: true,
@@ -73,6 +76,14 @@ impl Epochs {
     /// The newest rules that no validator is known to lack. Nobody can veto leaving rules 1.
     pub(super) fn supported_rules(&self) -> u32 {
         self.outdated.values().copied().min().unwrap_or(rules::NEWEST).max(rules::RECONFIGURATION)
+    }
+
+    pub(super) fn note_founder(&mut self, founder: ValidatorIndex, version: u32) {
+        self.founders.insert(founder, version);
+    }
+
+    pub(super) fn founders(&self) -> impl Iterator<Item = (ValidatorIndex, u32)> {
+        self.founders.iter().map(|(founder, version)| (*founder, *version))
     }
 
     pub(super) const fn request_rules(&mut self, version: u32) {

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::slot;
 use super::snapshots::MAX_DESCENDANTS;
 use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Part, State};
+use crate::chain::{Part, State, rules};
 use crate::consensus::{Block, Certified, Decided, JournalState};
 use crate::event::{Position, Record};
 use crate::journal::Entry;
@@ -95,6 +95,8 @@ impl Node {
         self.schedule_key_generation();
         self.update_beacons();
         self.run_until_idle();
+        // Last, so that a founder proposes only at its first event, when its driver has set it up.
+        self.chain.want_start_with(rules::NEWEST);
         Ok(())
     }
 

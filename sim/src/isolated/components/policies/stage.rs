@@ -471,9 +471,7 @@ fn boot(
     rng: &mut Rng,
 ) -> Result<(Rig<Node>, LinkId)> {
     let setup = Setup::new(genesis.clone(), own.keypair.clone(), own.address.proof, rng.bytes32());
-    let mut node =
-        Node::simulated(Setup { past, ..setup }, simulation, Time::ZERO, journal.clone())?;
-    node.begin_with_newest_rules();
+    let node = Node::simulated(Setup { past, ..setup }, simulation, Time::ZERO, journal.clone())?;
     let mut rig = Rig::new(node, genesis.network());
     rig.journal = journal;
     let source = rig.join(rng)?;

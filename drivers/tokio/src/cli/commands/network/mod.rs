@@ -16,7 +16,7 @@ use bitcraps_host::api::{
     ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
 };
 use bitcraps_protocol::beacon::generation::MEMBERS;
-use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
+use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
@@ -156,22 +156,14 @@ struct View {
     genesis: String,
     /// The key file of a private network.
     network_key: Option<String>,
-    /// The `--first-rules` with which each validator starts.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    first_rules: Option<u32>,
 }
 
 fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Result<()> {
-    let NewNetwork { validators, name, chips, out, first_rules, insecure_dealer, private } =
-        network;
+    let NewNetwork { validators, name, chips, out, insecure_dealer, private } = network;
     let cards = cards(&validators)?;
     let allocations = cards.iter().map(|card| (card.address, Chips(chips))).collect();
     let name = Text::new(name).map_err(|error| Usage(format!("the network's name is {error}")))?;
     let count = cards.len();
-    if count > MEMBERS && first_rules > Some(rules::FIRST) {
-        let reason = format!("more than {MEMBERS} validators stay on rules 1: omit --first-rules");
-        return Err(Usage(reason).into());
-    }
     let bits = ProofOfWork::DEFAULT_BITS;
     let genesis = if insecure_dealer {
         Genesis::insecure(name, cards, allocations, now(), bits, &mut entropy()?)
@@ -187,9 +179,6 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         }
         None => {
             data_dir.adopt(&genesis)?;
-            if first_rules != data_dir.first_rules()? {
-                data_dir.set_first_rules(first_rules)?;
-            }
             data_dir.genesis_path()
         }
     };
@@ -213,13 +202,16 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         insecure_dealer,
         genesis: path.display().to_string(),
         network_key,
-        first_rules,
     };
     warn_of_few(count);
-    if insecure_dealer {
+    if insecure_dealer && count > MEMBERS {
         aside(
             "warning: the dice key was generated on this machine, and whoever runs it could \
              predict every roll: use it for play money only",
+        );
+    } else if insecure_dealer {
+        aside(
+            "note: the validators replace the dealt dice key with their own before the first roll",
         );
     }
     output.answer(&view, || {
@@ -231,13 +223,11 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             ),
             None => (view.genesis.clone(), "give this file to the other validators", ""),
         };
-        let named = first_rules.map(|it| format!(" --first-rules {it}")).unwrap_or_default();
-        let older = first_rules.map_or("", |_| "\nreleases before 0.7 omit --first-rules");
         format!(
             "created the network \"{}\" ({}) with {}: {files}\n{give}; each \
-             runs:\n  bitcraps node --genesis FILE{flag}{named}\nbehind routers, start the first \
+             runs:\n  bitcraps node --genesis FILE{flag}\nbehind routers, start the first \
              with `node --via GATEWAY`; the others pass the ticket from its `invite` to \
-             `join{named}`{older}",
+             `join`",
             view.name,
             names::short(&view.network),
             counted(count as u64, "validator"),

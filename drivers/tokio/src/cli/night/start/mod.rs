@@ -365,7 +365,7 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
             if rules >= HOSTED {
                 return Ok(condition.status.peer);
             }
-            if rules > FIRST || status.insecure_dealer {
+            if rules > FIRST || status.insecure_dealer && status.height > 0 {
                 bail!(Usage(format!(
                     "this network has rules {rules}, and a game needs rules {HOSTED}: start it with \
                      `bitcraps node`, and have its validators run `network upgrade`"

@@ -7,7 +7,6 @@ use std::cell::Cell;
 
 use anyhow::bail;
 use bitcraps_host::rescue::{ASK_FRIENDS, Start, is_loss_accepted};
-use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
@@ -65,19 +64,6 @@ pub(crate) fn check_options(config: &Settings, host: &Host) -> Result<(), Usage>
         return Err(Usage(text.into()));
     }
     Ok(())
-}
-
-/// Refuses first rules with which a new network could have no game.
-pub(crate) fn check_first_rules(config: &Settings) -> Result<(), Usage> {
-    match config.first_rules.value {
-        Some(version @ ..HOSTED) if !DataDir::new(&config.data_dir.value).has_genesis() => {
-            Err(Usage(format!(
-                "rules {version} have no hosted games: pass --first-rules {HOSTED} or later, or \
-                 --first-rules auto"
-            )))
-        }
-        Some(_) | None => Ok(()),
-    }
 }
 
 pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> anyhow::Result<()> {
