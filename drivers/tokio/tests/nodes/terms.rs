@@ -337,12 +337,26 @@ async fn refused_terms_create_no_network() {
         ("--approve off", "takes no value"),
         ("--open", "needs the web page"),
         ("--bots 1", "listen"),
+        (&format!("--as {}", "x".repeat(80)), "the name is"),
     ] {
         let line = format!("host {options} --listen off --web off --lan off");
         let refusal = fails(home.path(), &Vec::from_iter(line.split(' '))).await;
         assert!(refusal.contains(advice), "{options}: {refusal}");
         assert!(!DataDir::new(home.path()).has_genesis());
     }
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn refused_start_changes_nothing_and_lasting_house_rules_allow_a_tournament() {
+    let mut host = Hosting::start("--as anna --odds 10x --max 500").await;
+    host.quit().await;
+    let line = "host --new-night --approve --as bob --bank 999999999 --listen off --web off";
+    let refusal = fails(&host.terminal.home, &Vec::from_iter(line.split(' '))).await;
+    assert!(refusal.contains("lower --buy-in, --players or --bank"), "{refusal}");
+    host.resume("--odds 10x --max 500 --tournament --new-night").await;
+    let game = host.game().await;
+    assert_eq!((&*game.host.called, game.invitation.unwrap().needs_approval), ("anna", false));
 }
 
 #[tokio::test]

@@ -9,6 +9,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 
 use super::network::lifetime;
+use super::node::player_name;
 use super::node_flags::NodeFlags;
 use super::table::HouseOptions;
 use super::words::{any_chips, chips};
@@ -36,7 +37,7 @@ pub(crate) struct Host {
     /// The name of the network and its table [default: the existing network's, or game night]
     pub(crate) name: Option<String>,
     /// Your own name as a player
-    #[arg(long = "as", value_name = "NAME")]
+    #[arg(long = "as", value_name = "NAME", value_parser = player_name)]
     pub(crate) player: Option<String>,
     /// Chips that each new player receives [default: as last time, or 1,000]
     #[arg(long, value_name = "CHIPS", value_parser = any_chips)]

@@ -37,7 +37,7 @@ pub(crate) struct Join {
 }
 
 /// Checks a name before the node starts.
-fn player_name(name: &str) -> Result<String, RequestError> {
+pub(super) fn player_name(name: &str) -> Result<String, RequestError> {
     OperationRequest::SetName { name: name.to_owned() }.into_operation().map(|_| name.to_owned())
 }
 

@@ -127,8 +127,15 @@ impl Night {
         let is_new = restart == Restart::NewNight;
         let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
         let starting_score = host.tournament.map(|_| buy_in.max(link.buy_in));
-        if is_new && let Some(chips) = starting_score {
-            plan::check_tournament(host, &rules.rules, chips)?;
+        let plan = |funds| Ok(Plan::new(host, &link, &rules, funds)?.limited(starting_score));
+        if is_new {
+            // House rules that the game already has ask for nothing, and outlast the tournament.
+            if let Some(chips) = starting_score
+                && (known.is_none() || lacks_rules)
+            {
+                plan::check_tournament(host, &rules.rules, chips)?;
+            }
+            plan(funds(client, &own, game, current.as_ref()).await?)?;
         }
 
         // This change comes first, because the link is already in use. One that is about to be replaced
@@ -148,7 +155,6 @@ impl Night {
             // A table closes a day after its last roll, which could be during the lobby.
             let has_lobby = host.lobby || host.tournament.is_some();
             let may_reuse = !lacks_rules && !has_lobby && !is_limited;
-            let plan = |funds| Ok(Plan::new(host, &link, &rules, funds)?.limited(starting_score));
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             if has_lobby {
                 pause_for_lobby(client, table).await?;
@@ -468,16 +474,10 @@ async fn prepare_table(
     plan: impl Fn(Funds) -> Result<Plan, Usage>,
 ) -> anyhow::Result<u32> {
     let game = found(client.game(own).await)?;
-    let closing = match game.as_ref().filter(|game| game.closing) {
-        Some(game) => found(client.table(game.table).await)?,
-        None => None,
-    };
-    let escrow = game.iter().flat_map(|game| &game.invitation).map(|link| link.escrow).sum();
-    let banks: u64 = current.iter().chain(&closing).map(|table| table.bank).sum();
-    let free = client.account(own).await?.balance.saturating_add(banks);
-    let planned = plan(Funds { free, escrow })?;
-    if let Some(table) = &closing {
-        wait_for_bets(client, table.id).await?;
+    let funds = funds(client, own, game.as_ref(), current.as_ref()).await?;
+    let planned = plan(funds)?;
+    if let Some(game) = game.as_ref().filter(|game| game.closing) {
+        wait_for_bets(client, game.table).await?;
     }
     if let Some(table) = &current {
         if may_reuse && table.bank <= planned.max_bank {
@@ -501,7 +501,7 @@ async fn prepare_table(
     }
     // The bets that played out have changed the host's chips.
     let Plan { mut rules, bank, .. } =
-        plan(Funds { free: client.account(own).await?.balance, escrow })?;
+        plan(Funds { free: client.account(own).await?.balance, ..funds })?;
     // Rules stored by 0.8.0 can have a betting time that is too short for a new table.
     if bitcraps_host::api::check_window(rules.window_ms).is_err() {
         rules.window_ms = bitcraps_host::api::MIN_WINDOW_MS;
@@ -515,6 +515,22 @@ async fn prepare_table(
         ban(client, table, &Bans { removed: keys(game.removed), muted: keys(game.muted) }).await?;
     }
     Ok(table)
+}
+
+/// Returns the chips that the host has for a new night.
+async fn funds(
+    client: &Client,
+    own: &str,
+    game: Option<&GameView>,
+    current: Option<&TableView>,
+) -> anyhow::Result<Funds> {
+    let closing = match game.filter(|game| game.closing) {
+        Some(game) => found(client.table(game.table).await)?,
+        None => None,
+    };
+    let escrow = game.iter().flat_map(|game| &game.invitation).map(|link| link.escrow).sum();
+    let banks: u64 = current.into_iter().chain(&closing).map(|table| table.bank).sum();
+    Ok(Funds { free: client.account(own).await?.balance.saturating_add(banks), escrow })
 }
 
 async fn ban(client: &Client, table: u32, bans: &Bans) -> anyhow::Result<()> {
