@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -18,6 +19,7 @@ MONITOR_PORT, WEB_PORT = 47781, 47782
 TIMEOUT = 180
 # Seconds after which a node gives up on a clean stop, and ends with 1. That is excused only on an overloaded machine.
 STOP_LIMIT = 6
+CHAIN_READ = re.compile(r"/v1/(supply|accounts|labels|tables(?!/\d+/chat)|games|history|activity|header|blocks|changes)")
 
 
 class Product:
@@ -72,6 +74,12 @@ class Product:
         self.running.append(node)
         return node.wait_until_ready()
 
+    def alone(self, data, *flags):
+        """Starts a node without its network, whose reads accept the last known figures."""
+        node = self.node(data, "node", *(flags or ("--listen", "off")))
+        node.accepts_stale = True
+        return node
+
     def kill_all(self):
         while self.running:
             self.running.pop().kill()
@@ -85,10 +93,12 @@ class Api:
     """A client for the Unix socket in a data directory."""
 
     def __init__(self, data):
-        self.data = data
+        self.data, self.accepts_stale = data, False
 
     def open(self, method, path, body=None, headers=None):
         """Sends a request. A body is sent as JSON unless it is a string."""
+        if self.accepts_stale and method == "GET" and CHAIN_READ.match(path):
+            path += "&stale" if "?" in path else "?stale"
         connection = HTTPConnection("localhost")
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.settimeout(TIMEOUT)
@@ -110,7 +120,8 @@ class Api:
             return answer.status, answer.getheader("Content-Type"), answer.read().decode()
 
     def get(self, path):
-        status, _, text = self.request("GET", path)
+        """Returns a response's JSON, as soon as the node is not busy."""
+        status, _, text = until(lambda: (answer := self.request("GET", path))[0] != 503 and answer, f"GET {path}")
         if status != 200:
             raise CheckError(f"GET {path} returned {status}: {text[:300]}")
         return json.loads(text)

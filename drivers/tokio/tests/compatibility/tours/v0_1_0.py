@@ -133,7 +133,7 @@ class Tour(BaseTour):
             if name == "long":
                 status, here = self.read_sole_validator(name, self.made[made]["height"], read)
             else:
-                node = self.product.node(self.at(name), "node", "--listen", "off")
+                node = self.product.alone(self.at(name))
                 status, here = node.get("/v1/status"), read(node)
                 node.stop()
             self.facts[f"state of {name}"] = here | {"votes": status["abstains"] is None}
@@ -159,7 +159,7 @@ class Tour(BaseTour):
             target = "--target", f"{copy}-backup"
             self.product.run("backup", "create", "--full", *target, data=copy)
             self.product.run("backup", "restore", "--replace", *target, data=copy)
-            frozen = self.product.node(copy, "node", "--listen", "off")
+            frozen = self.product.alone(copy)
             stored, continued = (one.get(f"/v1/blocks?from={height}")["blocks"][0] for one in (frozen, node))
             self.expect(stored["header"] == continued["header"], f"{name} continues from another block {height}")
             found = read(frozen)
@@ -314,7 +314,7 @@ class Tour(BaseTour):
         node = self.product.node(alice, "node", "--listen", "127.0.0.1:47711", "--api", "127.0.0.1:47780")
         self.record("bitcraps node", node.ready)
         # Before there is a quorum, and the house may throw.
-        up = {bet["bet"] for bet in node.get("/v1/tables/1")["bets"]}
+        up = {bet["bet"] for bet in node.get("/v1/tables/1?stale")["bets"]}
         other = self.product.node(bob, "node", "--listen", "127.0.0.1:47712", "--peer", "127.0.0.1:47711")
         guest = self.product.node(carol, "node", "--listen", "127.0.0.1:47713")
         events = Events(node, guest)

@@ -108,7 +108,7 @@ class Tour(BaseTour):
             if name == "club/bert":
                 faults = Path(copy, "faults")
                 faults.write_bytes(int(time.time() * 1000).to_bytes(8, "little") + faults.read_bytes()[8:])
-            node = self.product.node(copy, "node", "--listen", "off")
+            node = self.product.alone(copy)
             status = self.http(node, "GET", "/v1/status")
             here = self.facts[f"state of {name}"] = without(
                 only(status, *STATUS_KEYS, "private", "bans", "marked"), "snapshot", "seconds", "what", "called"
@@ -153,11 +153,13 @@ class Tour(BaseTour):
             ("hall", "--last", "5"),
             ("--since", "2020-01-01", "--player", self.made["club"]["addresses"]["anna"]),
         ):
-            self.json("history", *flags, data=node.data, called="bitcraps history")
+            self.json("history", *flags, "--stale", data=node.data, called="bitcraps history")
         here["spreadsheet"] = [
             {**row, "results": ""}
             for row in csv.DictReader(
-                self.product.run("history", "--last", "20", "--csv", data=node.data).lstrip("\ufeff").splitlines()
+                self.product.run("history", "--last", "20", "--csv", "--stale", data=node.data)
+                .lstrip("\ufeff")
+                .splitlines()
             )
         ]
         bookmark = self.made["club"]["bookmark"]
@@ -318,15 +320,17 @@ class Tour(BaseTour):
         )
         self.json("status", data=node.data)
         self.record_probes(node, "without peers")
-        self.expect(
-            any(not check["ok"] and check["next"] for check in node.get("/v1/health/ready")["checks"]),
-            "a failed check does not say what to do",
-        )
+        checks = json.loads(node.request("GET", "/v1/health/ready")[2])["checks"]
+        self.expect(any(not check["ok"] and check["next"] for check in checks), "a failed check gives no advice")
         node.stop()
 
     def record_probes(self, node, when):
         for probe in PROBES:
-            self.interface[f"{probe} {when}"] = self.http(node, "GET", f"/v1/health/{probe}")["ok"]
+            route = f"/v1/health/{probe}"
+            status, kind, text = node.request("GET", route)
+            self.exits[f"GET {route}: {kind}"] = status
+            is_ok = self.interface[f"{probe} {when}"] = self.record(f"GET {route}, answered", json.loads(text))["ok"]
+            self.expect(status == (200 if is_ok else 503), f"{route} returned {status}: {text}")
             self.record(
                 "bitcraps health",
                 first_json(self.exit("health", probe, "--json", data=node.data, called=f"health {probe} {when}")),

@@ -99,7 +99,7 @@ class Tour(BaseTour):
         """Games, standings, names and member lists, read from a node without a quorum."""
         made = self.made["friday"]
         for name in "friday/cora", "saturday/hana", "heirs/dirk":
-            node = self.product.node(shutil.copytree(self.at(name), self.at("alone", name)), "node", "--listen", "off")
+            node = self.product.alone(shutil.copytree(self.at(name), self.at("alone", name)))
             status = node.get("/v1/status")
             here = self.facts[f"state of {name}"] = without(only(status, *STATUS_KEYS, "private"), "snapshot") | {
                 "members": status.get("members"),
@@ -147,12 +147,11 @@ class Tour(BaseTour):
         )
         here["pages"] = self.http(node, "GET", "/v1/history/pages?from=0")
         here["by name"] = [node.get(f"/v1/accounts/{label}")["peer"] for label in ("LOU", "Cora%20M%C3%BCller")]
-        here["standings"] = self.json("standings", data=node.data, called="bitcraps standings")
-        here["spreadsheet"] = list(
-            csv.DictReader(self.product.run("standings", "--csv", data=node.data).lstrip("\ufeff").splitlines())
-        )
-        self.json("game", "show", "--host", "anna", data=node.data, called="bitcraps game show")
-        self.exit("balance", "bert", data=node.data, called="balance of an ambiguous name")
+        here["standings"] = self.json("standings", "--stale", data=node.data, called="bitcraps standings")
+        text = self.product.run("standings", "--csv", "--stale", data=node.data)
+        here["spreadsheet"] = list(csv.DictReader(text.lstrip("\ufeff").splitlines()))
+        self.json("game", "show", "--host", "anna", "--stale", data=node.data, called="bitcraps game show")
+        self.exit("balance", "bert", "--stale", data=node.data, called="balance of an ambiguous name")
 
     def exit_codes(self):
         """The new commands and settings without a running node, and invalid calls."""

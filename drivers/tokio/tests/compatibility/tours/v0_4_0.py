@@ -77,7 +77,7 @@ class Tour(BaseTour):
     def stored_state(self):
         """The state under rules 4 and the history across a restore, read from a node without a quorum."""
         for name in ANNA, "friday/cora", "cellar/pia":
-            node = self.product.node(self.copy(name, f"alone/{name}"), "node", "--listen", "off")
+            node = self.product.alone(self.copy(name, f"alone/{name}"))
             here = self.facts[f"state of {name}"] = without(
                 only(node.get("/v1/status"), *STATUS_KEYS, "private"), "snapshot"
             )

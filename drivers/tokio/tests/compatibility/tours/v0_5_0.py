@@ -108,7 +108,7 @@ class Tour(BaseTour):
     def stored_state(self):
         """The state in a break and the history across jumps, read from a node without a quorum."""
         for name in "club/bert", f"partners/{self.made['partners']['names'][-1]}":
-            node = self.product.node(self.copy(name, f"alone/{name}"), "node", "--listen", "off")
+            node = self.product.alone(self.copy(name, f"alone/{name}"))
             here = self.facts[f"state of {name}"] = without(
                 only(node.get("/v1/status"), *STATUS_KEYS, "private"), "snapshot"
             )

@@ -134,7 +134,7 @@ class Tour(BaseTour):
 
     def stored_state(self):
         """The state and history under rules 5, read from a node without a quorum."""
-        node = self.product.node(self.at("league/bert"), "node", "--listen", "off")
+        node = self.product.alone(self.at("league/bert"))
         here = self.facts["state"] = without(only(node.get("/v1/status"), *STATUS_KEYS, "private"), "snapshot")
         here["changes"] = without(node.get("/v1/changes"), *MESSAGE_KEYS, "known_rules", "called")
         here["history"] = self.history(node, "since=0")
@@ -253,7 +253,7 @@ class Tour(BaseTour):
         night, (first, second, *_) = Season(self.product, self.at("quorum"), made["names"], 47761), made["names"]
         node = night.start(first, "node")
         self.facts["in doubt"] = without(only(node.get("/v1/status"), *STATUS_KEYS), "snapshot") | {
-            "rules": node.get("/v1/changes")["rules"]
+            "rules": node.get("/v1/changes?stale")["rules"]
         }
         for name in night.names[1:]:
             night.start(name, "node")

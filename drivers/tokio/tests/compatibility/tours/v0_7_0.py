@@ -171,7 +171,7 @@ class Tour(BaseTour):
 
     def stored_state(self) -> None:
         """The state in the middle of a tournament, read from a node without a quorum."""
-        node = self.product.node(self.at("ahead/eve"), "node", "--isolated")
+        node = self.product.alone(self.at("ahead/eve"), "--isolated")
         status = node.get("/v1/status")
         here = self.facts["state"] = without(only(status, *STATUS_KEYS, "private"), "snapshot")
         here["changes"] = without(node.get("/v1/changes"), *MESSAGE_KEYS, "known_rules", "called")

@@ -77,7 +77,7 @@ class Tour(BaseTour):
 
     def stored_state(self) -> None:
         """The state in the middle of a tournament, read from a node without a quorum."""
-        node = self.product.node(self.copy("ahead/eve", "alone"), "node", "--isolated")
+        node = self.product.alone(self.copy("ahead/eve", "alone"), "--isolated")
         here = self.facts["state"] = without(only(node.get("/v1/status"), *STATUS_KEYS, "private"), "snapshot")
         here["tables"] = [node.get(f"/v1/tables/{table['id']}") for table in node.get("/v1/tables")]
         here["history"] = self.history(node, "since=0")
