@@ -32,7 +32,7 @@ Options:
   --lan on|off           Announce this node and discover peers on the local network
                          [default: on]
   --links N              Maximum number of peers [default: 64]
-  --exchange on|off      Exchange node addresses with peers [default: on]
+  --exchange on|off      Exchange addresses; if off, dial only --peers [default: on]
   --allow, --deny peer:HEX|address:HOST,…
                          Peers to always accept, and peers to reject;
                          * matches any text, and HOST can be a range such as 10.0.0.0/8

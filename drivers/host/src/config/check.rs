@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::parse::hide_tokens;
 use super::plugin::PLUGIN;
 use super::profile::Defaults;
-use super::{Plugin, RawSettings, Settings, Source, Sourced, paths, settings};
+use super::{OFF, Plugin, RawSettings, Settings, Source, Sourced, parse, paths, settings};
 
 /// Validates the settings in `layers`; earlier layers take precedence. Returns the configuration
 /// or all errors, and the effective text of each setting, valid or not.
@@ -18,6 +18,13 @@ pub(super) fn choose(
     let profile = checker.first(|layer| &layer.profile);
     let defaults =
         profile.map_or(Some(Defaults::Desktop), |it| Defaults::named(&normalized(&it.value)));
+    // Without the exchange of addresses, a node looks for peers only if it is told to.
+    let exchange = checker.first(|layer| &layer.exchange);
+    if exchange.is_some_and(|it| parse::switch(&normalized(&it.value)) == Ok(false)) {
+        let off = || Some(OFF.to_owned());
+        let layer = RawSettings { lan: off(), bluetooth: off(), ..RawSettings::default() };
+        checker.layers.push((Source::Default, layer));
+    }
     checker.layers.extend(defaults.map(|defaults| (Source::Default, defaults.layer())));
     let mut config = settings::check(&mut checker, data_dir);
     let Checker { mut problems, chosen, .. } = checker;

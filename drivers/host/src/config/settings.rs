@@ -281,10 +281,11 @@ settings! {
         "Maximum number of connected peers [env: BITCRAPS_LINKS=] [default: 64]"
     );
 
-    /// Whether peer address exchange is enabled.
+    /// Whether the node learns, shares and reuses addresses. If not, it dials only its `peers`.
     exchange: bool = text("on", parse::switch),
     Flag::new("on|off").help(
-        "Exchange the addresses of known nodes with peers [env: BITCRAPS_EXCHANGE=] [default: on]"
+        "Exchange the addresses of known nodes with peers; if off, dial only --peers [env: \
+         BITCRAPS_EXCHANGE=] [default: on]"
     );
 
     /// Key and address patterns of peers that are always admitted and never banned, even if they

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use bitcraps_api::gateway::{Gateway, TICKET_GATEWAYS};
+use bitcraps_api::gateway::{Gateway, IrohEndpoint, TICKET_GATEWAYS};
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use crate::config::{Settings, Source};
@@ -28,7 +28,8 @@ pub struct Via {
 
 impl Via {
     /// Collects the gateways. The settings replace those of earlier runs, and precede the ticket's.
-    /// A `ticket` that is not empty stands for the stored one, as if it had been accepted.
+    /// A `ticket` that is not empty stands for the stored one, as if it had been accepted. With
+    /// `exchange` off, earlier runs and tickets supply only the gateways that the settings name.
     pub fn load(
         config: &Settings,
         data_dir: &DataDir,
@@ -51,6 +52,9 @@ impl Via {
                 Some(_) => {}
                 None => gateways.push(invited),
             }
+        }
+        if !config.exchange.value {
+            gateways.retain(|gateway| is_configured(config, gateway));
         }
         gateways.truncate(TICKET_GATEWAYS);
         let roots = match config.via_roots.source {
@@ -88,6 +92,13 @@ impl Via {
         }
         data_dir.write(INVITED, lines(gateways).as_bytes())
     }
+}
+
+/// Returns whether `via` or the address of one of the `peers` names `gateway`.
+fn is_configured(config: &Settings, gateway: &Gateway) -> bool {
+    let mut peers = config.peers.value.iter().filter_map(|peer| peer.parse::<IrohEndpoint>().ok());
+    config.via.value.iter().flatten().any(|named| named.is_same(gateway))
+        || peers.any(|peer| peer.gateway.is_same(gateway))
 }
 
 /// Returns the file name and content for each setting that came from a flag or variable.
@@ -148,5 +159,21 @@ mod tests {
         assert_eq!([start(Some("off")), start(None)], ["", ""]);
         accept();
         assert_eq!(start(None), "t.org?token=T");
+    }
+
+    #[test]
+    fn remembered_gateway_is_used_without_exchange_only_if_a_setting_names_it() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let ticket = ["a.org?token=A", "b.org?token=B"].map(|gateway| gateway.parse().unwrap());
+        Via::accept(&ticket, &data_dir).unwrap();
+        let mut config = Settings::embedded(home.path());
+        config.exchange.value = false;
+        let used = |config: &Settings| Via::load(config, &data_dir, &[]).unwrap().gateways;
+        assert_eq!(used(&config), []);
+        config.peers.value = vec![format!("{}@b.org", "ab".repeat(32))];
+        assert_eq!(used(&config), ticket[1..]);
+        config.via.value = Some(vec!["a.org".parse().unwrap()]);
+        assert_eq!(used(&config), ticket);
     }
 }

@@ -69,6 +69,8 @@ async fn members_play_through_a_relay_and_change_the_key() {
     let ticket = answer(&first.data_dir, &["invite"]).await;
     let player = cluster.home("player");
     let player_flags = ["join", &ticket, "--exchange", "off", "--listen", "127.0.0.1:0"];
+    assert!(fails(&player, &player_flags).await.contains("name a node with --peers"));
+    let player_flags = [&player_flags[..], &["--peers", &first.place]].concat();
     let refused =
         fails(&cluster.home("nobody"), &["join", &invited_as_relay(&cluster).await]).await;
     assert!(refused.contains("does not hold its newest key"), "{refused}");

@@ -32,7 +32,8 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// Collects the addresses from the settings, the accepted invitation and earlier runs.
+    /// Collects the addresses from the settings, the accepted invitation and earlier runs. With
+    /// `exchange` off, only the settings name peers.
     pub fn prepare(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
             // The next start may omit them. Failing to store them is not fatal.
@@ -49,9 +50,12 @@ impl Addresses {
 
     /// Like [`prepare`](Self::prepare), but does not store the given peers for the next start.
     pub fn load(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        let mut peers = data_dir.peers()?;
-        peers.extend(data_dir.remembered_peers()?);
-        peers.extend(KnownValidators::load(data_dir).addresses());
+        let mut peers = Vec::new();
+        if config.exchange.value {
+            peers.extend(data_dir.peers()?);
+            peers.extend(data_dir.remembered_peers()?);
+            peers.extend(KnownValidators::load(data_dir).addresses());
+        }
         let given = given_peers(config);
         peers.retain(|peer| !given.contains(peer));
         peers.extend_from_slice(&config.peers.value);
@@ -210,6 +214,7 @@ fn host_of(endpoint: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Overrides;
 
     #[test]
     fn hints_use_advertised_addresses_or_else_the_listen_address() {
@@ -269,6 +274,29 @@ mod tests {
         assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
         assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
         assert_eq!(addresses.hints(None), ["a.example:1"]);
+    }
+
+    #[test]
+    fn only_configured_peers_are_dialled_without_exchange() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let key = "ab".repeat(32);
+        data_dir.write("peers", b"ticket.example:1\n").unwrap();
+        data_dir.write("known-validators", format!("{key} known.example:1\n").as_bytes()).unwrap();
+        data_dir.remember_peer("met.example:1").unwrap();
+        data_dir.remember_peer(&format!("{key}@gateway.example")).unwrap();
+        let dialled = |exchange: &str, peers: &[&str]| {
+            let mut flags = Overrides::in_dir(home.path());
+            flags.layer.exchange = Some(exchange.into());
+            flags.layer.peers = Some(peers.iter().map(|&peer| peer.into()).collect());
+            let config = Settings::load(flags, []).unwrap().settings;
+            let addresses = Addresses::load(&config, &data_dir).unwrap();
+            (addresses.peers.join(" "), addresses.iroh_peers.len(), config.lan.value)
+        };
+        let stored = "known.example:1 met.example:1 ticket.example:1";
+        assert_eq!(dialled("on", &[]), (stored.into(), 1, true));
+        assert_eq!(dialled("off", &["a.example:1"]), ("a.example:1".into(), 0, false));
+        assert_eq!(dialled("off", &[]), (String::new(), 0, false));
     }
 
     #[test]

@@ -74,6 +74,18 @@ async fn redeem(
     Ok((routed, Some(genesis)))
 }
 
+/// Refuses settings with which a joining node would dial nobody.
+pub(crate) fn check_peers(config: &Settings) -> Result<(), Usage> {
+    if config.exchange.value || config.bluetooth.value || !config.peers.value.is_empty() {
+        return Ok(());
+    }
+    Err(Usage(format!(
+        "with `exchange` off ({}), the node does not dial the ticket's addresses: name a node with \
+         --peers HOST:PORT, or pass --exchange on",
+        config.exchange.source
+    )))
+}
+
 /// Fetches the genesis from the nodes in the settings and in the ticket, or else over Bluetooth. It
 /// stores nothing, so a failed join leaves no gateway behind for later starts to contact.
 pub(crate) async fn fetch(
@@ -91,8 +103,10 @@ pub(crate) async fn fetch(
             Err(_) => tcp.push(peer.clone()),
         }
     }
-    tcp.extend(ticket.hints.iter().map(ToString::to_string));
-    keys.extend(routed.routes.nodes.iter().map(|node| node.link));
+    if config.exchange.value {
+        tcp.extend(ticket.hints.iter().map(ToString::to_string));
+        keys.extend(routed.routes.nodes.iter().map(|node| node.link));
+    }
     let at_each =
         |key| via.gateways.iter().cloned().map(move |gateway| IrohEndpoint { key, gateway });
     let iroh: Vec<IrohEndpoint> = keys.into_iter().flat_map(at_each).collect();

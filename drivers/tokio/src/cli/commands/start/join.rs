@@ -23,6 +23,7 @@ pub(crate) async fn run(
     }
     let (routed, genesis) =
         admission::resolve(&mut config, &arguments.ticket, genesis.as_deref()).await?;
+    admission::check_peers(&config)?;
     let RoutedTicket { invitation, pass, routes } = routed.clone();
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
