@@ -30,6 +30,9 @@ pub struct ConditionView {
     /// The core's status.
     #[serde(flatten)]
     pub status: StatusView,
+    /// Why the node is not current, if it is not. The status then shows its last known block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<String>,
     /// Unreachable peers from the settings, tickets and local network discovery.
     #[serde(default)]
     pub unreachable: Vec<UnreachableView>,
@@ -418,6 +421,7 @@ impl ConditionView {
         Self {
             trust: status.trust(),
             status,
+            stale: None,
             unreachable,
             away,
             silent: Vec::new(),

@@ -49,7 +49,7 @@ const CLI: &str = "
     game
     house_rules keys session which_table
     args requests
-    browser exit freshness outcome replay suspended
+    browser consistency exit outcome replay suspended
     output
     shell
     environment events log_target measure sys";

@@ -70,8 +70,9 @@ class Node(http.client.HTTPConnection):
 
 
 def get(path):
+    """Reads the node's last known state, so that alerts are also posted while it is cut off."""
     node = Node("localhost")
-    node.request("GET", path)
+    node.request("GET", f"{path}{'&' if '?' in path else '?'}stale")
     return json.load(node.getresponse())
 
 

@@ -119,9 +119,13 @@ impl Client {
         self.get("/v1/diagnostics").await
     }
 
-    /// Runs the health check `probe`: `live`, `ready` or `startup`.
+    /// Runs the health check `probe`: `live`, `ready` or `startup`. A failed check is no error.
     pub async fn health(&self, probe: &str) -> Result<HealthView, ClientError> {
-        self.get(&format!("/v1/health/{}", segment(probe))).await
+        let path = format!("/v1/health/{}", segment(probe));
+        let exchange = async { collect(self.send(Method::GET, &path, Bytes::new()).await?).await };
+        let answer = timeout(REQUEST_TIMEOUT, exchange).await;
+        let answer = answer.map_err(|_| ClientError::Broken("timed out".into()))??;
+        serde_json::from_slice(&answer).map_err(|_| failure(&answer))
     }
 
     /// Returns metrics in the OpenMetrics text format.

@@ -43,6 +43,7 @@ pub use crate::consensus::branches::RESTORED_GAME;
 pub use crate::consensus::halt::{Halt, HaltCause};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use common::extension::Extension;
+pub use common::neighbours::NeighbourHeights;
 pub use common::newcomer::{Introduction, OutdatedKeyError};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use common::nights::NightMessage;

@@ -156,6 +156,7 @@ codes! {
     UNKNOWN_CURSOR = "unknown_cursor",
     CATCHING_UP = "catching_up",
     NO_PEER = "no_peer",
+    NO_NEW_BLOCKS = "no_new_blocks",
     NO_PROOF = "no_proof",
     PEERS_REFUSED = "peers_refused",
 

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures_channel::mpsc;
 use serde::{Deserialize, Serialize};
 
+use super::HealthView;
 use super::hand_file::HandFile;
 use super::stream::EventStream;
 use super::{BlockStamp, Code, RequestError};
@@ -143,6 +144,12 @@ impl Lines {
             Self::ServerSent(_) => Some(Bytes::from_static(b": keep-alive\n\n")),
             Self::Events(_) | Self::Stream(_) | Self::Hands(_) => None,
         }
+    }
+}
+
+impl From<HealthView> for Answer {
+    fn from(view: HealthView) -> Self {
+        Self::json(if view.ok { 200 } else { 503 }, json(&view))
     }
 }
 

@@ -28,6 +28,9 @@ pub(super) fn describe(handle: &Handle, core: &Status) -> ConditionView {
     }
     let view = ConditionView::new(status, unreachable.collect(), away.collect());
     let mut view = view.with_standing(&handle.standing());
+    if core.relay.is_none() {
+        view.stale = handle.currency().stale().map(|stale| stale.lag.describe(handle));
+    }
     let silent = handle.silent().into_iter();
     view.silent = silent.map(|it| AwayView::new(it.validator, it.peer, it.since_ms)).collect();
     view.gateways = handle.gateways().views();

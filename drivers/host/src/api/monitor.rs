@@ -29,10 +29,7 @@ pub fn monitor(method: &str, path: &str, node: Result<&Handle, &str>) -> Answer 
     }
     match probe {
         None => Answer::metrics(node.map_or_else(|_| "# EOF\n".to_owned(), Handle::metrics)),
-        Some(probe) => {
-            let view = probe.examine_at(node.ok(), node.err().unwrap_or_default());
-            Answer { status: if view.ok { 200 } else { 503 }, ..Answer::of(&view) }
-        }
+        Some(probe) => probe.examine_at(node.ok(), node.err().unwrap_or_default()).into(),
     }
 }
 

@@ -24,6 +24,7 @@ use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
 
+use super::Consistency;
 use super::night_records::{self, StoredNight};
 use super::reads::progress::Progress;
 use super::reads::reader::Reader;
@@ -363,7 +364,7 @@ impl Worker {
             let prove = |query| ask::prove(&self.handle, query);
             *proofs::receipt(prove, table, Round(round), None).await?.0
         } else {
-            let reader = Reader::new(&self.handle, &self.progress, false);
+            let reader = Reader::new(&self.handle, &self.progress, Consistency::default());
             let (material, genesis) = find_material(&reader, table, Round(round)).await?;
             // Guests on phones need it too, and can get only what the node has in memory.
             self.handle.call_records([RecordCall::Recall(Box::new(material.clone()))]);

@@ -90,7 +90,8 @@ fn describe_node(api: &mut Description) {
     let probes = json!({ "type": "string", "enum": ["live", "ready", "startup"] });
     api.get("/v1/health/{probe}", "getHealth", "Run a health probe")
         .parameter("path", "probe", "The probe.", probes)
-        .returns::<HealthView>(200, "The results, also if a check failed.");
+        .returns::<HealthView>(200, "All checks have passed.")
+        .returns::<HealthView>(503, "A check has failed.");
     api.get("/v1/openapi.json", "getOpenApi", "Get this description").content(
         200,
         "The OpenAPI description.",
@@ -441,6 +442,10 @@ impl Operation<'_> {
 
     fn content(self, status: u16, description: &str, media_type: &str, schema: Value) -> Self {
         let response = &mut self.json["responses"][status.to_string()];
+        // It replaces a shared error response.
+        if response.get("$ref").is_some() {
+            *response = json!({});
+        }
         response["description"] = description.into();
         response["content"][media_type]["schema"] = schema;
         self

@@ -113,7 +113,7 @@ pub enum ApiRequest {
     HostTool,
     /// `GET /v1/diagnostics`
     Diagnostics,
-    /// A [read of the chain](Self::reads_chain) with `?min_height=…` or `?fresh`.
+    /// A [read of the chain](Self::reads_chain) with `?min_height=…`, `?fresh` or `?stale`.
     Consistent(Box<Self>, Consistency),
 }
 
@@ -235,6 +235,7 @@ impl ApiRequest {
         let json = |permission, pace| Policy { permission, has_body: true, pace };
         match self {
             Self::ByName(request, _) => request.policy(),
+            Self::Consistent(request, demand) if !demand.needs_block() => request.policy(),
             Self::Consistent(request, _) => {
                 let policy = request.policy();
                 Policy { pace: if policy.pace == Streams { Streams } else { Waits }, ..policy }

@@ -4,6 +4,7 @@ mod changes;
 mod compat;
 mod consistent;
 mod context;
+mod current;
 mod dispatch;
 mod group;
 mod guests;
@@ -46,7 +47,9 @@ use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, no_path};
 use super::submitter::Submitter;
 use super::timeline::keeper::Timekeeper;
-use super::{CauseCode, Code, ConditionView, IdempotencyKey, Outcome, PluginView, RequestError};
+use super::{
+    CauseCode, Code, ConditionView, Consistency, IdempotencyKey, Outcome, PluginView, RequestError,
+};
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -214,6 +217,7 @@ impl Service {
         Application::advance(&self.application, &self.handle);
         self.progress.wake();
         self.barriers.wake();
+        self.handle.currency().wake();
     }
 
     /// Ends the streams of events. All other requests end with the node.
@@ -223,14 +227,19 @@ impl Service {
 
     /// Handles a request within the caller's rights. One that waits for a transaction responds
     /// without an outcome once `timeout` completes, and a read that waits for a block then fails.
+    /// A read may also wait up to 30 seconds for the node to become current.
     pub async fn serve(
         &self,
         request: ApiRequest,
         call: Call<'_>,
         timeout: impl Future<Output = ()> + Send,
     ) -> ApiResponse {
-        let is_strict = matches!(request, ApiRequest::Consistent(..));
-        let reader = Reader::new(&self.handle, &self.progress, is_strict);
+        let (request, demand) = match request {
+            ApiRequest::Consistent(read, demand) if !demand.needs_block() => (*read, demand),
+            ApiRequest::Consistent(_, demand) => (request, demand),
+            request => (request, Consistency::default()),
+        };
+        let reader = Reader::new(&self.handle, &self.progress, demand);
         let context = Context::new(call.key);
         let result = self.try_respond(&reader, request, call, &context, pin!(timeout)).await;
         ApiResponse {
@@ -252,7 +261,7 @@ impl Service {
 
     /// Returns a reader for a response that names no block.
     fn reader(&self) -> Reader<'_> {
-        Reader::new(&self.handle, &self.progress, false)
+        Reader::new(&self.handle, &self.progress, Consistency::default())
     }
 
     fn error_response(&self, mut error: RequestError) -> Answer {

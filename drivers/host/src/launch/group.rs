@@ -18,7 +18,7 @@ use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::redeem::ClaimError;
-use crate::api::{Cause, Code, Hub, Outcome, Probe, RequestError, Service, ask};
+use crate::api::{Cause, Code, Hub, Outcome, RequestError, Service, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 
@@ -174,7 +174,7 @@ impl GroupClaim {
     }
 
     fn is_caught_up(&self) -> bool {
-        !self.handle.status().peers.is_empty() && Probe::Ready.examine(Some(&self.handle)).ok
+        self.handle.currency().stale().is_none()
     }
 }
 

@@ -6,21 +6,19 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::runtime::Handle;
+use crate::runtime::currency::{Lag, Stale};
 use crate::sys::clock::unix_ms;
 
 /// The time for which the node's thread may block, for example on a snapshot, before it counts as
 /// stuck.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// The maximum age of the latest final block of a synced node. An idle network finalizes a block
-/// every ten seconds, and a leader change takes less than that.
-const MAX_BLOCK_AGE: Duration = Duration::from_secs(60);
 
 /// A kind of health probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
     /// Liveness: fails only if a restart may help.
     Live,
-    /// Readiness: the node is synced and can serve players.
+    /// Readiness: the node is current and can serve players.
     Ready,
     /// Startup has completed.
     Startup,
@@ -117,68 +115,41 @@ fn node(handle: &Handle) -> CheckView {
     CheckView::failed("node", "stuck".into(), Some(since), next)
 }
 
-/// Checks that the node is synced. A relay follows no blocks, so it only needs a peer.
+/// Checks that the node is current. A relay follows no blocks, so it only needs a peer.
 fn blocks(handle: &Handle) -> CheckView {
     let status = handle.status();
+    let failed = |state, duration: Duration, next: &str| {
+        let since_ms = unix_ms().saturating_sub(duration.as_millis() as u64);
+        CheckView::failed("blocks", state, Some(since_ms), next)
+    };
     if status.relay.is_some() {
         return match status.peers.len() {
             0 => {
-                let next = "`bitcraps status` lists the unreachable peers and the reasons";
+                let next = Lag::NoPeer.advice();
                 CheckView::failed("blocks", "no peer is connected".into(), None, next)
             }
             _ => CheckView::passed("blocks", "relaying"),
         };
     }
-    let findings = handle.diagnosis().findings();
-    let now_ms = unix_ms();
-    // Block time that is ahead would make an old block look recent.
-    let arrived_ms = now_ms.saturating_sub(findings.since_block.as_millis() as u64);
-    let made_ms = status.time.as_millis().min(arrived_ms);
-    let disk = findings.stall.as_ref().filter(|stall| stall.is_disk());
-    let waiting_for = disk.map_or(&status.waiting_for, |stall| &stall.description);
-    let check = age(status.height.0, made_ms, now_ms, waiting_for);
-    match findings.stall {
-        Some(stall) if !check.ok => CheckView { next: Some(stall.next), ..check },
-        Some(_) | None => check,
+    let stall = handle.diagnosis().findings().stall;
+    if let Some(Stale { lag, duration, .. }) = handle.currency().stale() {
+        let waiting_for = stall.as_ref().map_or(&status.waiting_for, |stall| &stall.description);
+        let mut state = lag.describe(handle);
+        if !waiting_for.is_empty() {
+            state = format!("{state}; {waiting_for}");
+        }
+        return failed(state, duration, stall.as_ref().map_or(lag.advice(), |stall| &stall.next));
     }
-}
-
-fn age(height: u64, made_ms: u64, now_ms: u64, waiting_for: &str) -> CheckView {
-    let age = Duration::from_millis(now_ms.saturating_sub(made_ms));
-    if height > 0 && age < MAX_BLOCK_AGE {
-        return CheckView::passed("blocks", &format!("caught up at block {height}"));
+    // In the remaining cases its figures are right, but it cannot serve players.
+    if let Some(stall) = stall.filter(|stall| stall.is_disk())
+        && let waited = Duration::from_millis(stall.waited_ms)
+        && waited >= STALL_TIMEOUT
+    {
+        return failed(stall.description, waited, &stall.next);
     }
-    let mut state = match height {
-        0 => "no block is final yet".to_owned(),
-        _ => format!("the newest final block, {height}, is {} s old", age.as_secs()),
-    };
-    if !waiting_for.is_empty() {
-        state = format!("{state}; {waiting_for}");
+    if status.height.0 == 0 {
+        let next = Lag::CatchingUp.advice();
+        return CheckView::failed("blocks", "no block is final yet".into(), None, next);
     }
-    let next = "wait if the height in `bitcraps status` is increasing; otherwise it lists the \
-        missing validators. Also check this machine's clock";
-    let since = (height > 0).then_some(made_ms);
-    CheckView::failed("blocks", state, since, next)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_is_caught_up_while_blocks_are_fresh() {
-        let now = 1_800_000_000_000;
-        assert!(age(7, now - 59_000, now, "the next leader").ok);
-        assert!(age(7, now + 5_000, now, "").ok, "clocks differ");
-        assert!(!age(0, now, now, "").ok);
-        let behind = age(7, now - 61_000, now, "two validators are missing");
-        assert_eq!(
-            (behind.ok, behind.state.as_str(), behind.since_ms),
-            (
-                false,
-                "the newest final block, 7, is 61 s old; two validators are missing",
-                Some(now - 61_000)
-            )
-        );
-    }
+    CheckView::passed("blocks", &format!("caught up at block {}", status.height))
 }

@@ -5,4 +5,5 @@ pub mod health;
 mod life;
 pub mod log;
 mod metrics;
+mod stale;
 mod token_bucket;

@@ -17,6 +17,7 @@ use bitcraps_store::history::History;
 use bytes::Bytes;
 
 use crate::runtime::contacts::{Away, Roster, Unreachable};
+use crate::runtime::currency::Currency;
 use crate::runtime::diagnosis::{Activity, Diagnosis, Writes};
 use crate::runtime::gateways::Gateways;
 use crate::runtime::inbox::{Input, Shared};
@@ -235,6 +236,10 @@ impl Handle {
 
     pub(crate) fn diagnosis(&self) -> &Diagnosis {
         &self.status.diagnosis
+    }
+
+    pub(crate) fn currency(&self) -> &Currency {
+        &self.status.currency
     }
 
     pub(crate) fn registry(&self) -> &StdArc<Metrics> {

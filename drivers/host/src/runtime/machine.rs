@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Milestone;
+use bitcraps_protocol::diagnostic::StallCause;
 use bitcraps_protocol::event::{Endpoint, Event};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::Query;
@@ -14,6 +15,13 @@ use bitcraps_protocol::node::{
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::DecodeError;
 use bitcraps_store::role::Role;
+
+use crate::runtime::currency::{Observation, Position};
+use crate::sys::clock::unix_ms;
+
+/// How long a block must be overdue before absent validators count as a lost quorum. A busy machine
+/// causes shorter waits.
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The state machine that the loop drives.
 pub(crate) enum Machine {
@@ -61,6 +69,29 @@ impl Machine {
                 standing
             }
             Self::Relay(_) => ValidatorReport::default(),
+        }
+    }
+
+    /// Returns what shows whether the node is current, given its `status`.
+    pub(super) fn observation(&self, now: Time, status: &Status) -> Observation {
+        let block_age = Duration::from_millis(unix_ms().saturating_sub(status.time.as_millis()));
+        let seen = Observation { height: status.height, block_age, ..Observation::default() };
+        match self {
+            Self::Full(node) => {
+                let position = if status.validators > 1 || status.validator.is_none() {
+                    Position::Follows
+                } else if status.abstains.is_some() || node.awaits_lost_blocks() {
+                    Position::Restored
+                } else {
+                    Position::SoleValidator
+                };
+                let lacks_quorum = node.stall(now).is_some_and(|stall| {
+                    stall.cause == StallCause::AbsentValidators && stall.waited >= QUORUM_TIMEOUT
+                });
+                Observation { position, lacks_quorum, neighbours: node.neighbour_heights(), ..seen }
+            }
+            Self::Light(node) => Observation { neighbours: node.neighbour_heights(), ..seen },
+            Self::Relay(_) => seen,
         }
     }
 

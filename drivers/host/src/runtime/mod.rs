@@ -2,6 +2,7 @@
 //! requests, and [`Links`] connects transports. It opens no sockets.
 
 mod contacts;
+pub(crate) mod currency;
 mod diagnosis;
 mod displacement;
 pub(crate) mod endpoint;

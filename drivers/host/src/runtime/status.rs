@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::node::{Halt, Status, ValidatorReport};
 
+use crate::runtime::currency::Currency;
 use crate::runtime::diagnosis::Diagnosis;
 use crate::sys::sync::{Arc, Bug, Mutex, StdArc, has, lock};
 
@@ -16,6 +17,7 @@ pub(crate) struct StatusCell {
     pub(crate) heartbeat: Heartbeat,
     pub(crate) halt: HaltCell,
     pub(crate) diagnosis: StdArc<Diagnosis>,
+    pub(crate) currency: Currency,
 }
 
 /// Why the node has halted. It is set before the observers get the notice.
@@ -54,6 +56,7 @@ impl StatusCell {
             heartbeat: Heartbeat::new(),
             halt: HaltCell::default(),
             diagnosis: StdArc::default(),
+            currency: Currency::default(),
         }
     }
 

@@ -21,6 +21,12 @@ impl Client {
         Self { reads: Reads { demand, newest: Arc::default() }, ..self.clone() }
     }
 
+    /// Returns a client that accepts the last known figures of a node that is cut off or behind.
+    #[must_use]
+    pub fn accepting_stale(&self) -> Self {
+        self.with_consistency(Consistency::STALE)
+    }
+
     /// Returns the highest block that a read of this client or its clones has shown, with its age at
     /// that time. Nodes before 0.7.0 name none.
     pub fn newest_block(&self) -> Option<BlockStamp> {
@@ -45,7 +51,7 @@ impl Reads {
     ) -> Result<(), RequestError> {
         let block = BlockStamp::from_headers(|name| response.headers().get(name)?.to_str().ok());
         let shows_state = matches!(response.status(), StatusCode::OK | StatusCode::NOT_FOUND);
-        if has_demand && shows_state && block.is_none() {
+        if has_demand && self.demand.needs_block() && shows_state && block.is_none() {
             let message = "the node supports neither fresh reads nor a minimum height: restart it \
                            with release 0.7.0 or later";
             return Err(RequestError::new(Code::Refused, CauseCode::INVALID_REQUEST, message));

@@ -13,11 +13,11 @@ mod args;
 mod bot;
 mod browser;
 mod commands;
+mod consistency;
 mod dev;
 mod environment;
 mod events;
 mod exit;
-mod freshness;
 mod game;
 mod house_rules;
 mod keys;
@@ -41,6 +41,7 @@ mod which_table;
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
+use bitcraps_host::api::Consistency;
 use bitcraps_host::log;
 use bitcraps_host::net::tcp::wait_for_addresses;
 use bitcraps_tokio::api_client::Client;
@@ -113,6 +114,17 @@ const fn prints_stream(command: &Command) -> bool {
     )
 }
 
+/// Returns the consistency level of a command's reads.
+fn demand(cli: &Cli) -> Consistency {
+    match cli.command {
+        // Both work during an outage, and report it themselves.
+        Command::Status | Command::Host(_) => Consistency::STALE,
+        // Messages need no blocks, and only their recipients are looked up.
+        Command::Chat(_) => Consistency::STALE,
+        _ => cli.demand.unwrap_or_default(),
+    }
+}
+
 /// Executes the command. `tables` lists the table names that must be resolved first.
 fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     shell::set_paths(cli.global.data_dir.as_deref(), cli.global.config.as_deref());
@@ -155,18 +167,13 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     let is_client = !is_server(&cli.command) && !matches!(cli.command, Command::Screen(_));
     let work = Box::pin(async {
         let client = Client::new(DataDir::new(&config.data_dir.value).directory());
-        let client = freshness::client(client, cli.demand.unwrap_or_default()).await?;
+        let client = consistency::client(&client, demand(&cli)).await?;
         let command = if tables.is_empty() {
             cli.command
         } else {
             Cli::read(&TableNames::new(which_table::numbers(&client, tables).await?)).command
         };
-        let session = Session { client: client.clone(), output };
-        let done = dispatch(command, config.clone(), session).await;
-        if cli.demand.is_some_and(|demand| !demand.fresh) {
-            freshness::warn(&client).await;
-        }
-        done
+        dispatch(command, config.clone(), Session { client, output }).await
     });
     let done = runtime.block_on(async {
         tokio::select! {

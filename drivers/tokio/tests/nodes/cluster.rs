@@ -184,11 +184,11 @@ impl Cluster {
         self.members.iter().filter(|member| member.process.is_some())
     }
 
-    /// Returns the chip supply that each running node reports.
+    /// Returns the chip supply that each running node reports, even if it is cut off.
     pub(crate) async fn supplies(&self) -> Vec<SupplyView> {
         let mut supplies = Vec::new();
         for member in self.running() {
-            let supply = member.client.supply().await.unwrap();
+            let supply = member.client.accepting_stale().supply().await.unwrap();
             self.agreement.note_supply(&member.name, &supply, CHIPS * self.founders as u64);
             supplies.push(supply);
         }

@@ -324,10 +324,12 @@ async fn keys_follow_the_chain_through_a_restore() {
         answer(&home, &["game", "restore", "--target", &disk]).await;
         cluster.restart(0).await;
         assert_eq!(pay(&client, "kept", to, 100).await, kept);
-        assert_eq!(client.account(to).await.unwrap().balance, 101);
+        // The restored validator still waits for blocks that its peers may have.
+        let restored = client.accepting_stale();
+        assert_eq!(restored.account(to).await.unwrap().balance, 101);
         if !loses_keys {
             let retry = keyed(&client, "undone").submit(transfer(to, 10), false).await.unwrap();
-            let is_paid = client.account(to).await.unwrap().balance == 111;
+            let is_paid = restored.account(to).await.unwrap().balance == 111;
             assert_eq!(retry.id, undone.id);
             assert!(
                 is_paid || matches!(retry.state, TransactionState::Waiting { .. }),

@@ -277,7 +277,7 @@ async fn light_node_serves_only_verified_data() {
         "no full node is linked, so headers and proofs cannot be requested"
     );
     let said = in_time(fails(&data_dir, &["balance"])).await.unwrap();
-    assert!(said.contains("no full node is linked to query"), "{said}");
+    assert!(said.contains("this node is cut off") && !said.contains("--stale"), "{said}");
 
     // A validator's key votes.
     let validator = cluster.members[2].data_dir.clone();

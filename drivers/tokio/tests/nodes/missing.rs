@@ -25,7 +25,7 @@ async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
     cluster.kill(1).await;
     let home = cluster.members[0].data_dir.clone();
     let balance = async || {
-        let account = answer(&home, &["balance", "--json"]).await;
+        let account = answer(&home, &["balance", "--stale", "--json"]).await;
         serde_json::from_str::<AccountView>(&account).unwrap().balance
     };
     let before = balance().await;

@@ -1,10 +1,11 @@
-//! The block that a read names, minimum heights, fresh reads and warnings of old figures.
+//! The block that a read names, minimum heights, fresh reads and nodes that are not current.
 
 use std::path::PathBuf;
 
 use bitcraps_host::api::route::CONNECTIONS;
 use bitcraps_host::api::{
-    CauseCode, Consistency, EventView, HistoryQuery, OperationRequest, TransactionState,
+    CauseCode, Code, Consistency, Effect, EventView, HistoryQuery, OperationRequest,
+    TransactionState,
 };
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::{join_all, select_all};
@@ -13,6 +14,7 @@ use tokio::net::UnixListener;
 
 use crate::cli::{BITCRAPS, answer, run, text};
 use crate::cluster::{Cluster, Member, until};
+use crate::http;
 
 /// Starts one validator, and a guest without chips that runs `program` with `flags`.
 async fn with_guest(program: PathBuf, flags: &[&str]) -> Cluster {
@@ -108,9 +110,7 @@ async fn full_node_meets_demands_until_it_is_cut_off() {
     cluster.kill(0).await;
     until("it is alone", async || client.status().await.ok().filter(|it| it.peers.is_empty()))
         .await;
-    let shown = run(&home, &["balance"]).await;
-    assert_eq!((shown.status.code(), text(&shown.stdout).trim()), (Some(0), "200 chips"));
-    assert!(text(&shown.stderr).starts_with("warning: this may be out of date: block "));
+    assert!(has_cause(any.supply().await, CauseCode::NO_PEER), "a height does not excuse that");
 
     // Beyond the limit on waits, a request fails after one second instead of twenty.
     for (demand, cause) in [
@@ -124,6 +124,66 @@ async fn full_node_meets_demands_until_it_is_cut_off() {
     assert_eq!(any.status().await.unwrap().waiting_transactions, 1, "they share one barrier");
     cluster.restart(0).await;
     fresh.tables().await.unwrap();
+}
+
+/// Checks a guest's full node that misses a payment, and comes back before its host does.
+pub(crate) async fn stale_figures_need_a_request(program: PathBuf) {
+    let mut cluster = with_guest(program, &[]).await;
+    let (client, home) = (cluster.members[1].client.clone(), cluster.members[1].data_dir.clone());
+    let address = cluster.members[1].address().await;
+    pay(&cluster.members[0], &address).await;
+    cluster.spread().await;
+    cluster.stop(1).await;
+    pay(&cluster.members[0], &address).await;
+    cluster.stop(0).await;
+    cluster.restart(1).await;
+
+    let Err(ClientError::Refused(error)) = client.account(&address).await else { panic!() };
+    assert_eq!((error.code, error.effect()), (Code::Busy, Effect::None));
+    assert!(error.cause.is(CauseCode::NO_PEER) && error.message.contains("--stale"), "{error}");
+    for command in [&["balance"][..], &["table", "list"], &["health", "ready"]] {
+        assert_eq!(run(&home, command).await.status.code(), Some(1), "{command:?}");
+    }
+    let probe = http::request("GET /v1/health/ready", "", "");
+    let (status, view) = http::unix(&home.join("api.sock"), &probe).await;
+    assert_eq!((status, view["ok"].as_bool()), (503, Some(false)));
+    assert_eq!(answer(&home, &["balance", "--stale"]).await, "100 chips");
+    assert!(answer(&home, &["status"]).await.contains("this node is cut off"));
+    assert!(text(&run(&home, &["doctor"]).await.stdout).contains("this node is cut off"));
+
+    // The host needs nobody, and its guest's first read waits for the blocks that it has missed.
+    cluster.stop(1).await;
+    cluster.restart(0).await;
+    answer(&cluster.members[0].data_dir, &["health", "ready"]).await;
+    assert_eq!(cluster.members[0].client.account(&address).await.unwrap().balance, 200);
+    cluster.restart(1).await;
+    assert_eq!(client.with_retries(10).account(&address).await.unwrap().balance, 200);
+    answer(&home, &["health", "ready"]).await;
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn node_that_is_cut_off_is_not_ready_and_shows_old_figures_only_on_request() {
+    stale_figures_need_a_request(BITCRAPS.into()).await;
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn validators_without_a_quorum_are_not_current_although_they_have_peers() {
+    let mut cluster = Cluster::start(3).await;
+    let client = cluster.members[0].client.clone();
+    cluster.kill(2).await;
+    until("it notices", async || {
+        has_cause(client.tables().await, CauseCode::NO_NEW_BLOCKS).then_some(())
+    })
+    .await;
+    cluster.stop(0).await;
+    cluster.restart(0).await;
+    until("it has a peer", async || client.status().await.ok().filter(|it| !it.peers.is_empty()))
+        .await;
+    assert!(!client.health("ready").await.unwrap().ok);
+    cluster.restart(2).await;
+    until("it is ready", async || client.health("ready").await.unwrap().ok.then_some(())).await;
 }
 
 #[tokio::test]

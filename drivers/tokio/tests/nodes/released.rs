@@ -348,9 +348,14 @@ fn start(data_dir: &Path, flags: &[&str]) -> Process {
     Process::spawn_ready(node.args(flags).envs(PASSPHRASE).stderr(Stdio::piped()))
 }
 
+/// Checks the stored balances, also of a restored node that is alone.
 fn assert_balances(data_dir: &Path, balances: Balances) {
     for (account, chips) in balances {
-        assert_eq!(json(data_dir, &["balance", account])["balance"], *chips, "{account}");
+        assert_eq!(
+            json(data_dir, &["balance", "--stale", account])["balance"],
+            *chips,
+            "{account}"
+        );
     }
 }
 

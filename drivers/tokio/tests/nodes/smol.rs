@@ -169,6 +169,12 @@ async fn consistent_reads_work_on_smol() {
     crate::reads::demands_are_met(light().await, &[]).await;
 }
 
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn cut_off_node_refuses_reads_on_smol() {
+    crate::reads::stale_figures_need_a_request(light().await).await;
+}
+
 async fn single_validator(program: PathBuf) -> Cluster {
     Cluster::made_of(&[program], |_| Vec::new(), &[]).await
 }

@@ -162,7 +162,7 @@ export class Game {
   /** Returns a node's view of the table once `test` holds. @param {string} witness @param {(table: any) => unknown} test */
   #table(witness, test = () => true) {
     return until(`the table at ${witness}`, async () => {
-      const table = await this.ask(witness, 'table', 'show', '1');
+      const table = await this.ask(witness, 'table', 'show', '1', '--stale');
       return test(table) && table;
     });
   }

@@ -19,7 +19,7 @@ use core::time::Duration;
 
 use super::jump::OPEN_OFFER;
 use super::{Certificate, Consensus, Message, Output, Request, Status};
-use crate::block::{BlockHash, Height, View};
+use crate::block::{BlockHash, Height, ValidatorIndex, View};
 use crate::identity::{Epoch, PeerId};
 use crate::link::LinkId;
 use crate::link_map::LinkMap;
@@ -427,6 +427,12 @@ impl Consensus {
     /// Whether a neighbour claims that the block of this height is final.
     pub(crate) fn claims_height(&self, link: LinkId, height: Height) -> bool {
         self.sync.links.get(&link).is_some_and(|known| known.has_reached(height))
+    }
+
+    /// Each link's validator, if a handshake has proved one, and the final height that it claims.
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (Option<ValidatorIndex>, Option<Height>)> {
+        let claim = |link: &Link| link.status.map(|status| status.finalized);
+        self.sync.links.iter().map(move |(id, link)| (self.validator_on(*id), claim(link)))
     }
 
     fn status(&self) -> Status {

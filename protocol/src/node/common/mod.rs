@@ -4,6 +4,7 @@ pub(super) mod chat;
 pub(super) mod compact;
 pub(super) mod extension;
 pub(super) mod mesh_io;
+pub(super) mod neighbours;
 pub(super) mod newcomer;
 pub(super) mod nights;
 pub(super) mod output;

@@ -1,6 +1,6 @@
 //! Builds a full node's [`Status`], including the description of what it is waiting for.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -18,6 +18,7 @@ use crate::consensus::halt::Halt;
 use crate::consensus::jump::{FALLBACK_WAIT, JumpWait};
 use crate::diagnostic::Validators;
 use crate::identity::PeerId;
+use crate::node::common::neighbours::NeighbourHeights;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
 
 /// The age of an unsynced vote from which the disk is what a validator waits for. It is below the
@@ -76,6 +77,26 @@ impl Node {
     /// [`Notice::Halted`](crate::event::Notice::Halted) is polled.
     pub const fn halted(&self) -> Option<&Halt> {
         self.actions.halted()
+    }
+
+    /// Compares the final heights that the neighbours claim with this node's.
+    pub fn neighbour_heights(&self) -> NeighbourHeights {
+        if self.privacy.keyring().is_left_out() {
+            return NeighbourHeights::default();
+        }
+        let (validators, own) = (self.consensus.validators(), self.header().height);
+        let by_validator: BTreeMap<_, _> =
+            self.consensus.claims().filter_map(|(index, height)| index.zip(height)).collect();
+        let mut heights: Vec<_> = by_validator.into_values().collect();
+        heights.sort_unstable();
+        let level = heights.iter().filter(|height| **height <= own).count()
+            + usize::from(self.consensus.index().is_some());
+        NeighbourHeights {
+            sources: self.consensus.claims().count(),
+            claimed: self.consensus.claims().filter_map(|(_, height)| height).max(),
+            vouched: heights.iter().rev().nth(validators.faults()).copied(),
+            is_level_with_quorum: level >= validators.quorum(),
+        }
     }
 
     fn dice_status(&self) -> DiceStatus {

@@ -31,6 +31,7 @@ use crate::light::{
     Verified,
 };
 use crate::mesh::Mesh;
+use crate::node::common::neighbours::NeighbourHeights;
 use crate::node::common::output::{LightOutput, QueryError, RequestId};
 use crate::node::common::packet::{Packet, READS_SLICES};
 use crate::receipt::{Receipt, Trust};
@@ -112,6 +113,22 @@ impl LightNode {
         let id = self.add_query(query);
         self.run_until_idle();
         Ok(id)
+    }
+
+    /// As [`Node::neighbour_heights`](crate::node::Node::neighbour_heights). A peer that has sent a
+    /// proof counts as level, because its headers came with it.
+    pub fn neighbour_heights(&self) -> NeighbourHeights {
+        if self.keyring.is_left_out() {
+            return NeighbourHeights::default();
+        }
+        let mut answered = self.peers.iter().filter(|(_, peer)| peer.awaited_until.is_none());
+        let validators = answered.clone().filter(|(link, _)| self.is_validator_link(**link));
+        NeighbourHeights {
+            sources: self.peers.len(),
+            is_level_with_quorum: validators.count() >= self.follower.validators().quorum(),
+            claimed: answered.next().map(|_| self.follower.height()),
+            vouched: None,
+        }
     }
 
     pub(super) fn add_query(&mut self, requested: Query) -> RequestId {

@@ -315,3 +315,24 @@ fn diagnostics_change_no_action() {
     assert_eq!((plain, none), (diagnosed, vec![]));
     assert!(some.iter().any(Diagnostic::is_fault));
 }
+
+#[test]
+fn neighbours_heights_show_a_quorum_and_a_node_that_is_behind() {
+    let mut net = diagnosed(4, 1);
+    let player = 4;
+    net.wait_until(10 * SECOND, |net| net.node(player).neighbour_heights().is_level_with_quorum);
+    net.crash(player);
+    (0..3).for_each(|_| net.pay(0, 1, 1));
+    let ahead = net.node(0).header().height;
+    net.start(player);
+    assert_eq!(net.node(player).neighbour_heights().claimed, None);
+    net.wait_until(10 * SECOND, |net| net.node(player).neighbour_heights().is_level_with_quorum);
+    assert!(net.node(player).header().height >= ahead);
+
+    net.crash(2);
+    net.crash(3);
+    net.run_for(20 * SECOND);
+    let heights = net.node(0).neighbour_heights();
+    assert_eq!((heights.sources, heights.is_level_with_quorum), (2, false));
+    assert_eq!(heights.vouched, None, "one validator and a player may both lie");
+}

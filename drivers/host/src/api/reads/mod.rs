@@ -15,7 +15,8 @@ use bitcraps_protocol::block::BlockHash;
 use super::RequestError;
 use super::query_string::Query;
 
-/// The consistency level of a read. The default accepts the node's latest block.
+/// The consistency level of a read. The default accepts the latest block of a node that is current:
+/// one that does not know that it is cut off or behind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Consistency {
@@ -23,15 +24,25 @@ pub struct Consistency {
     pub min_height: Option<u64>,
     /// Whether the read must include every write that was final anywhere before it began.
     pub fresh: bool,
+    /// Whether the read accepts the last known block of a node that is not current.
+    pub stale: bool,
 }
 
 impl Consistency {
     /// A linearizable read. It costs a transaction, for which the node's account needs a chip.
-    pub const FRESH: Self = Self { min_height: None, fresh: true };
+    pub const FRESH: Self = Self { min_height: None, fresh: true, stale: false };
+
+    /// A read of the last known figures, which works on a node that is cut off or behind.
+    pub const STALE: Self = Self { min_height: None, fresh: false, stale: true };
 
     /// Demands the block at `height`, or a later one.
     pub const fn at_least(height: u64) -> Self {
-        Self { min_height: Some(height), fresh: false }
+        Self { min_height: Some(height), fresh: false, stale: false }
+    }
+
+    /// Whether the read may have to wait for a certain block.
+    pub const fn needs_block(self) -> bool {
+        self.fresh || self.min_height.is_some()
     }
 
     /// Returns the parameters for a query string; empty for the default.
@@ -39,14 +50,18 @@ impl Consistency {
         let pairs = [
             self.min_height.map(|height| format!("min_height={height}")),
             self.fresh.then(|| "fresh=true".into()),
+            self.stale.then(|| "stale=true".into()),
         ];
         pairs.into_iter().flatten().collect::<Vec<_>>().join("&")
     }
 
     /// Reads the parameters that every read of the chain takes.
     pub(super) fn read(query: &mut Query<'_>) -> Result<Self, RequestError> {
-        query.flag("stale")?;
-        Ok(Self { min_height: query.number("min_height")?, fresh: query.flag("fresh")? })
+        let (fresh, stale) = (query.flag("fresh")?, query.flag("stale")?);
+        if fresh && stale {
+            return Err(RequestError::invalid("fresh and stale exclude each other: remove one"));
+        }
+        Ok(Self { min_height: query.number("min_height")?, fresh, stale })
     }
 }
 
@@ -99,9 +114,10 @@ mod tests {
 
     #[test]
     fn demand_combines_with_the_parameters_of_a_route() {
-        let both = Consistency { min_height: Some(7), fresh: true };
+        let both = Consistency { min_height: Some(7), ..Consistency::FRESH };
         for (target, plain, demand) in [
             ("status?fresh", "status", Consistency::FRESH),
+            ("activity?stale&after=2", "activity?after=2", Consistency::STALE),
             ("status?fresh=1", "status", Consistency::FRESH),
             ("blocks?min_height=7&from=2", "blocks?from=2", Consistency::at_least(7)),
             (
@@ -121,6 +137,7 @@ mod tests {
         for query in [
             "fresh=1798866557",
             "fresh&fresh=false",
+            "fresh&stale",
             "min_height",
             "min_height=-1",
             "min_height=1e6",

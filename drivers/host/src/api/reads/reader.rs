@@ -5,8 +5,8 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::node::{LightNode, Node, Status};
 
-use super::BlockStamp;
 use super::progress::{BlockRef, Progress};
+use super::{BlockStamp, Consistency};
 use crate::api::{RequestError, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::{Arc, Mutex, lock};
@@ -14,7 +14,8 @@ use crate::sys::sync::{Arc, Mutex, lock};
 /// The source of one response's chain state.
 pub(in crate::api) struct Reader<'a> {
     pub(in crate::api) handle: &'a Handle,
-    /// Whether the read has a demand, which no cached or unproved result can meet.
+    pub(in crate::api) demand: Consistency,
+    /// Whether the read demands a block, which no cached or unproved result can meet.
     pub(in crate::api) is_strict: bool,
     progress: &'a Progress,
     /// The oldest block so far, and the height of the newest.
@@ -22,8 +23,12 @@ pub(in crate::api) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(in crate::api) fn new(handle: &'a Handle, progress: &'a Progress, is_strict: bool) -> Self {
-        Self { handle, is_strict, progress, range: Mutex::default() }
+    pub(in crate::api) fn new(
+        handle: &'a Handle,
+        progress: &'a Progress,
+        demand: Consistency,
+    ) -> Self {
+        Self { handle, demand, is_strict: demand.needs_block(), progress, range: Mutex::default() }
     }
 
     /// Calls `query` with a full node.

@@ -52,10 +52,14 @@ impl Service {
         caller: Caller<'_>,
         timeout: impl Future<Output = ()> + Send,
     ) -> Result<ApiRequest, Answer> {
-        let ApiRequest::Consistent(read, demand) = request else { return Ok(request) };
+        let (read, demand) = match request {
+            ApiRequest::Consistent(read, demand) if demand.needs_block() => (read, demand),
+            request => return Ok(request),
+        };
         let reached = self.reach(&read, demand, caller, pin!(timeout)).await;
         let least = reached.map_err(|error| self.error_response(error))?;
-        Ok(ApiRequest::Consistent(read, Consistency::at_least(least.0)))
+        let reached = Consistency { stale: demand.stale, ..Consistency::at_least(least.0) };
+        Ok(ApiRequest::Consistent(read, reached))
     }
 
     /// Responds from one block that meets `demand`, or fails.

@@ -21,7 +21,30 @@ use crate::api::{
 };
 
 impl Service {
+    /// Handles a request that its caller may make. A read of the chain needs a current node.
     pub(super) async fn dispatch(
+        &self,
+        reader: &Reader<'_>,
+        request: ApiRequest,
+        body: &[u8],
+        context: &Context<'_>,
+        mut timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        if self.is_too_stale_for(reader, &request) {
+            // A receipt holds for ever. Only its absence can be out of date.
+            if !self.is_light && matches!(request, ApiRequest::Receipt(..)) {
+                let found = self.run(reader, request.clone(), body, context, timeout.as_mut());
+                if let Ok(receipt) = found.await {
+                    return Ok(receipt);
+                }
+                reader.reset();
+            }
+            self.await_current().await?;
+        }
+        self.run(reader, request, body, context, timeout).await
+    }
+
+    async fn run(
         &self,
         reader: &Reader<'_>,
         request: ApiRequest,
@@ -59,7 +82,7 @@ impl Service {
             }
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
             ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
-            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Health(probe) => probe.examine(Some(handle)).into(),
             ApiRequest::Supply => {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
                 let (height, state) = reader.query(latest).await?;
@@ -169,7 +192,7 @@ impl Service {
             ApiRequest::Status => Answer::of(&self.condition(&*reader.status().await?)),
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
             ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
-            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Health(probe) => probe.examine(Some(handle)).into(),
             ApiRequest::Account(id) => {
                 let key = self.labeller.resolve(&id).await?.to_string();
                 Answer::of(&light::account(reader, &key).await?)

@@ -123,10 +123,6 @@ impl BlockTimes {
         (self.ahead_ms > TOLERANCE_MS).then_some(ahead)
     }
 
-    pub(super) fn since_block(&self, now: Time) -> Duration {
-        self.newest.map_or(Duration::ZERO, |(_, at)| now.since(at))
-    }
-
     fn measure(&mut self, at: Time, block_ms: u64) {
         let (start, start_ms) = *self.window.get_or_insert((at, block_ms));
         let elapsed = at.since(start);

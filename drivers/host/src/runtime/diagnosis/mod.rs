@@ -16,7 +16,6 @@ mod throttle;
 mod watchdog;
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use bitcraps_api::{DiagnosticView, DiceWaitView, SkippedLeaderView, StallView};
 
@@ -51,8 +50,6 @@ pub(crate) struct Findings {
     pub(crate) dice_wait: Option<DiceWaitView>,
     pub(crate) skipped_leaders: Vec<SkippedLeaderView>,
     pub(crate) time_ahead: Option<TimeAhead>,
-    /// The time since the height last changed, or else since the start.
-    pub(crate) since_block: Duration,
 }
 
 impl Diagnosis {

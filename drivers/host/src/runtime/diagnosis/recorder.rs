@@ -72,7 +72,6 @@ impl Recorder {
             dice_wait: node.dice_wait(now).as_ref().map(DiceWaitView::of),
             skipped_leaders: node.skipped_leaders().iter().map(SkippedLeaderView::of).collect(),
             time_ahead: self.blocks.ahead(),
-            since_block: self.blocks.since_block(now),
         };
         *lock(&self.diagnosis.findings) = findings;
     }

@@ -1,6 +1,7 @@
 //! Tests an honest node's log at the default level, in networks on simulated time.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::consensus::{Message, Statement};

@@ -134,6 +134,7 @@ impl Loop {
         let journal = journal.map(|journal| Background::new(journal, on_synced)).transpose()?;
         let disk = status.diagnosis.disk.clone();
         let name = status.read().peer.short();
+        status.currency.observe(machine.observation(now, &status.read()));
         Ok(Self {
             recorder: Recorder::new(status.diagnosis.clone(), metrics.clone()),
             _watchdog: Watchdog::start(name, status.diagnosis.clone())?,
@@ -440,7 +441,9 @@ impl Loop {
         }
         let status = self.diagnose(now);
         let lines = status.peers.len() + usize::from(status.validators);
+        let seen = self.machine.observation(now, &status);
         if self.status.try_publish(status, self.machine.standing()) {
+            self.status.currency.observe(seen);
             self.publish_from = now + STATUS_INTERVAL * (lines / STATUS_LINES).max(1) as u32;
             self.publish_at = None;
         } else {

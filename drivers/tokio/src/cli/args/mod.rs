@@ -343,7 +343,7 @@ fn positive() -> clap::builder::RangedU64ValueParser<u64> {
 pub(crate) enum Probe {
     /// The node is running; if this fails, restart it
     Live,
-    /// The node is caught up and can serve players
+    /// The node is neither cut off nor behind, and can serve players
     Ready,
     /// The node has finished starting
     Startup,

@@ -19,6 +19,7 @@ const COMMANDS: [&str; 12] = [
 ];
 
 const FRESH: &str = "fresh";
+const STALE: &str = "stale";
 const MIN_HEIGHT: &str = "min-height";
 
 /// Adds the options to a top-level command, or to those of its subcommands that take them.
@@ -32,9 +33,11 @@ fn add_below(parent: &str, command: Command) -> Command {
         return command.mut_subcommands(|child| add_below(&format!("{path} "), child));
     }
     let fresh = Arg::new(FRESH).long(FRESH).action(ArgAction::SetTrue);
+    let stale = Arg::new(STALE).long(STALE).action(ArgAction::SetTrue).conflicts_with(FRESH);
     let height = Arg::new(MIN_HEIGHT).long(MIN_HEIGHT).value_parser(value_parser!(u64));
     command.args([
         fresh.help("Have the network confirm that the figures are current, or fail"),
+        stale.help("Show the last known figures if the node is cut off or behind"),
         height
             .value_name("N")
             .help("Wait until the node has block N, or fail")
@@ -49,6 +52,7 @@ pub(super) fn demand(mut matches: &ArgMatches) -> Option<Consistency> {
     }
     let mut demand = Consistency::default();
     demand.fresh = *matches.try_get_one(FRESH).ok()??;
+    demand.stale = matches.get_flag(STALE);
     demand.min_height = matches.get_one(MIN_HEIGHT).copied();
     Some(demand)
 }
@@ -69,6 +73,7 @@ mod tests {
         for command in COMMANDS {
             let line = command.replace("receipt", "receipt 1:1");
             assert_eq!(parse(&format!("{line} --fresh")), Some(Consistency::FRESH), "{line}");
+            assert_eq!(parse(&format!("{line} --stale")), Some(Consistency::STALE), "{line}");
         }
         assert_eq!(parse("balance"), Some(Consistency::default()));
         assert_eq!(parse("balance --min-height 7"), Some(Consistency::at_least(7)));

@@ -63,7 +63,8 @@ impl Member {
             None => embedded(&directory, peers, web).await,
         };
         let instance = started.with_context(|| format!("{name} failed to start"))?;
-        let client = Client::new(&directory);
+        // `dev` causes outages, and keeps reading meanwhile.
+        let client = Client::new(&directory).accepting_stale();
         Ok((Self { name, client, instance }, started_at.elapsed()))
     }
 

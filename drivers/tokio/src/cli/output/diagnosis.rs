@@ -15,6 +15,9 @@ const MAX_FAULTS: usize = 5;
 /// Formats the current waits, except for what `waiting_for` already says.
 pub(crate) fn waits(view: &ConditionView, waiting_for: &str) -> String {
     let mut text = String::new();
+    if let Some(stale) = &view.stale {
+        line(&mut text, "stale", stale);
+    }
     if let Some(stall) = &view.stall {
         line(&mut text, "stalled", &stall.description);
         line(&mut text, "", &stall.next);

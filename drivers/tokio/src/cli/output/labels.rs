@@ -19,6 +19,7 @@ pub(crate) struct Labels(bitcraps_host::api::names::Labels);
 
 impl Labels {
     /// Fetches the labels of these public keys. If that fails, short keys stand in for them.
+    /// Last known names will do, because an outage's messages need them.
     pub(crate) async fn fetch<'a>(
         client: &Client,
         keys: impl IntoIterator<Item = &'a String>,
@@ -26,7 +27,7 @@ impl Labels {
         let mut keys: Vec<&str> = keys.into_iter().map(String::as_str).collect();
         keys.sort_unstable();
         keys.dedup();
-        let labels = timeout(LOOKUP_TIMEOUT, client.labels(&keys)).await;
+        let labels = timeout(LOOKUP_TIMEOUT, client.accepting_stale().labels(&keys)).await;
         Self(labels.ok().and_then(Result::ok).unwrap_or_default())
     }
 

@@ -17,6 +17,9 @@ use super::{grouped, hosting, plain, quantity};
 
 pub(super) const ROLLS: usize = 12;
 
+/// The notice on a table that a node shows while it is cut off or behind.
+pub(crate) const STALE: &str = "This table may be out of date.";
+
 /// The warning shown wherever the dice key came from a trusted dealer.
 pub(crate) const INSECURE: &str =
     "INSECURE: the network's creator could predict every roll; play money only";

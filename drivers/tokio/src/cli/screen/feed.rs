@@ -21,7 +21,7 @@ use crate::cli::events::non_table_event;
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::game::unseat::skip_shooter;
 use crate::cli::outcome::{OnDoubt, is_open, send, wait_until_final};
-use crate::cli::output::{absence, dice_wait};
+use crate::cli::output::{absence, dice_wait, seat, words};
 use crate::cli::suspended::Suspended;
 
 /// The minimum time between refreshes; blocks can arrive faster than anyone can read.
@@ -121,6 +121,8 @@ async fn follow(
     update: &Sender<Update>,
 ) -> Result<Infallible, ClientError> {
     let mut events = client.events().await?;
+    // The last known table stays on the screen during an outage, below a notice.
+    let client = &client.accepting_stale();
     let mut thrown: Thrown = None;
     let (mut height, mut since) = (None, Instant::now());
     let mut seat: Option<PlayerView> = None;
@@ -136,6 +138,10 @@ async fn follow(
             game.stall = wait;
         } else if since.elapsed() > STALL_THRESHOLD {
             game.stall = absence::waiting_for_whom(client, &game.condition).await;
+        }
+        if let Some(stale) = &game.condition.stale {
+            let cause = if game.stall.is_empty() { stale } else { &game.stall };
+            game.stall = format!("{} {}", words::STALE, seat::capital(cause));
         }
         let _ = update.send(Update::Table(Box::new(game))).await;
         let quiet = tokio::time::Instant::now() + MIN_REFRESH_INTERVAL;

@@ -52,6 +52,8 @@ const STARTUP_MS: u64 = 60 * 1000;
 /// The time without a roll after which a start stops waiting for a table to close.
 const CLOSING_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The age of its last block from which a node counts as having been off.
+const MAX_BLOCK_AGE_MS: u64 = 60_000;
 /// How long a sole validator that has been off waits before it asks for a block. Until then, a
 /// friend's node can show that the data directory is an old copy.
 const FRIENDS_WAIT: Duration = Duration::from_secs(10);
@@ -366,8 +368,10 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
     loop {
         let condition = client.condition().await?;
         let (rules, status) = (client.changes().await?.rules, &condition.status);
-        let is_ready = client.health("ready").await.is_ok_and(|health| health.ok);
-        if is_ready && status.dice.version.is_some() {
+        // A sole validator is always current, but its data directory may be an old copy.
+        let is_recent =
+            status.height > 0 && unix_ms().saturating_sub(status.time_ms) < MAX_BLOCK_AGE_MS;
+        if is_recent && condition.stale.is_none() && status.dice.version.is_some() {
             if rules >= HOSTED {
                 return Ok(condition.status.peer);
             }
@@ -386,7 +390,7 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
                 ));
             }
         }
-        let is_outdated = !is_ready && status.validators == 1 && rules >= HOSTED;
+        let is_outdated = !is_recent && status.validators == 1 && rules >= HOSTED;
         if is_outdated && !std::mem::replace(&mut is_explained, true) {
             aside("checking that no friend's node has newer blocks, which takes at least 10 s");
         }

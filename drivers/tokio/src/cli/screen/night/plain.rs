@@ -17,8 +17,8 @@ use crate::cli::args::{Change, Cli, Command, reworded};
 use crate::cli::commands::account::rebuy;
 use crate::cli::commands::hosting::{self, standings};
 use crate::cli::commands::play::take_break;
+use crate::cli::consistency;
 use crate::cli::exit::{Usage, usage_summary};
-use crate::cli::freshness;
 use crate::cli::game::condition::Condition;
 use crate::cli::game::text::news;
 use crate::cli::game::{honours, plan, scores, tournament};
@@ -237,7 +237,7 @@ pub(in crate::cli::screen) async fn act(
     line: &str,
 ) -> anyhow::Result<()> {
     let Cli { command, demand, .. } = parse(line)?;
-    let client = freshness::client(session.client.clone(), demand.unwrap_or_default()).await?;
+    let client = consistency::client(&session.client, demand.unwrap_or_default()).await?;
     let session = &Session { client, output: session.output };
     let owner = async || session.client.table(table).await.map(|table| table.owner);
     match command {

@@ -5,9 +5,9 @@ use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{
-    CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError, StatusView,
+    CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError,
 };
-use bitcraps_tokio::api_client::ClientError;
+use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -57,9 +57,9 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         let event = tokio::select! {
             event = events.next() => event?,
             _ = tick.tick(), if session.output.is_screen() => {
-                // A wait counts down, and can end without a change of the table.
-                if !watch.waiting_for.is_empty() && let Ok(status) = session.client.status().await {
-                    watch.waiting_for = status.waiting_for;
+                // A wait or an outage can begin and end without a change of the table.
+                if let Ok(notice) = notice(&session.client).await {
+                    watch.waiting_for = notice;
                 }
                 watch.draw()?;
                 continue;
@@ -75,12 +75,21 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
     }
 }
 
+/// Says what the node waits for, or that the table is out of date.
+async fn notice(client: &Client) -> Result<String, ClientError> {
+    let condition = client.condition().await?;
+    Ok(match condition.stale {
+        Some(stale) => format!("{} {}", words::STALE, seat::capital(&stale)),
+        None => condition.status.waiting_for,
+    })
+}
+
 impl<'s> Watch<'s> {
     async fn start(session: &'s Session, id: u32) -> anyhow::Result<Self> {
         let client = &session.client;
         let (view, seat) = (client.hosted_table(id).await?, client.seat(id, None).await?);
         let seat = after_readmission(client, &view.table.owner, None, seat).await?;
-        let StatusView { waiting_for, .. } = client.status().await?;
+        let waiting_for = notice(client).await?;
         let mut watch = Self {
             session,
             id,
@@ -150,7 +159,8 @@ impl<'s> Watch<'s> {
 
     /// Fetches the table and shows what has changed.
     async fn refresh(&mut self) -> anyhow::Result<()> {
-        let Session { client, output } = self.session;
+        // A long catch-up must not end the command.
+        let (client, output) = (&self.session.client.accepting_stale(), self.session.output);
         let Some(view) = find(client, self.id).await? else { return self.finish().await };
         if view == self.view {
             return Ok(());
@@ -171,7 +181,7 @@ impl<'s> Watch<'s> {
             if !changes.is_empty() || is_here(&self.seat) && !is_here(&seat_before) {
                 self.news = changes.join(" ");
             }
-            self.waiting_for = client.status().await?.waiting_for;
+            self.waiting_for = notice(client).await?;
             return self.draw();
         }
         if output.json {

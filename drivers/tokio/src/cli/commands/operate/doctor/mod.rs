@@ -66,7 +66,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     };
     let data_dir = DataDir::new(&config.data_dir.value);
     config.choose_port(&data_dir);
-    let client = Client::new(data_dir.directory());
+    let client = Client::new(data_dir.directory()).accepting_stale();
     let suspended = Suspended::find(data_dir.directory());
     let condition = match &suspended {
         Some(found) => Err(ClientError::Broken(found.problem())),

@@ -113,7 +113,7 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     } else {
         next
     };
-    Err((format!("{state}; {missing}"), next))
+    Err((if missing.is_empty() { state } else { format!("{state}; {missing}") }, next))
 }
 
 fn dice(condition: &ConditionView) -> Finding {

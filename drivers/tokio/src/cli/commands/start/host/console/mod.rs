@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
+use bitcraps_host::api::Consistency;
 use bitcraps_tokio::data_dir::DataDir;
 use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
@@ -58,6 +59,9 @@ struct Line {
     /// Print JSON instead of text
     #[arg(long, global = true)]
     json: bool,
+    /// Show the last known figures while play has stopped
+    #[arg(long, global = true)]
+    stale: bool,
     #[command(subcommand)]
     command: Command,
 }
@@ -89,6 +93,16 @@ enum Command {
 }
 
 impl Command {
+    /// Returns whether the command shows the chain's state, which must then be current.
+    const fn shows_figures(&self) -> bool {
+        matches!(
+            self,
+            Self::Standings(_)
+                | Self::Game(Game::Show(_))
+                | Self::Network(Network::Changes | Network::Header)
+        )
+    }
+
     /// Returns whether the command works without new blocks, and before the night has started.
     const fn is_local(&self) -> bool {
         matches!(
@@ -129,19 +143,19 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
                     else => std::future::pending().await,
                 }
             };
-            let Some((command, output)) = self.read(&line) else { continue };
+            let Some((command, session)) = self.read(&line) else { continue };
             if matches!(command, Command::Quit) {
                 break;
             }
             if pending.len() >= MAX_PENDING && !command.is_local() {
                 let text = "too many commands are waiting for the network; type status to see why";
-                exit::print_error(&anyhow!(text), output);
+                exit::print_error(&anyhow!(text), session.output);
                 continue;
             }
             let mut limit = pin!(self.wait_limit(command.is_local()));
             pending.push(async move {
-                if let Err(error) = self.execute(command, output).await {
-                    exit::print_error(&error, output);
+                if let Err(error) = self.execute(command, &session).await {
+                    exit::print_error(&error, session.output);
                 }
                 number
             });
@@ -174,12 +188,16 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
         }
     }
 
-    /// Returns a line's command, or prints the help or the usage error.
-    fn read(&self, line: &str) -> Option<(Command, Output)> {
+    /// Returns a line's command and its session, or prints the help or the usage error.
+    fn read(&self, line: &str) -> Option<(Command, Session)> {
         let output = self.session.output;
         match parse(line)? {
-            Ok(Line { json, command }) => {
-                return Some((command, Output { json: json || output.json, ..output }));
+            Ok(Line { json, stale, command }) => {
+                let mut demand = Consistency::default();
+                demand.stale = stale || !command.shows_figures();
+                let client = self.session.client.with_consistency(demand);
+                let output = Output { json: json || output.json, ..output };
+                return Some((command, Session { client, output }));
             }
             Err(error) if error.use_stderr() => {
                 exit::print_error(&Usage(explain(&error)).into(), output);
@@ -189,11 +207,10 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
         None
     }
 
-    async fn execute(&self, command: Command, output: Output) -> anyhow::Result<()> {
+    async fn execute(&self, command: Command, session: &Session) -> anyhow::Result<()> {
         if !command.is_local() {
             until_set(&self.has_started).await;
         }
-        let session = &Session { client: self.session.client.clone(), output };
         match command {
             Command::Standings(arguments) => standings::run(session, arguments).await,
             Command::Game(command) => hosting::game::run(session, command).await,
@@ -212,7 +229,7 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
             Command::Say { text } => {
                 let room = Some(game::find::game(&session.client, None).await?.table.to_string());
                 let message = Chat { room, text, follow: false, no_wait: false };
-                chat::run(&session.client, message, output).await
+                chat::run(&session.client, message, session.output).await
             }
             Command::Link => (self.print_link)().await,
             Command::Status => status::run(session).await,
@@ -236,7 +253,7 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
         && matches!(first.to_lowercase().as_str(), "say" | "chat")
     {
         let command = Command::Say { text: vec![text.trim_start().into()] };
-        return Some(Ok(Line { json: false, command }));
+        return Some(Ok(Line { json: false, stale: false, command }));
     }
     // Unlike a shell, keep the `#` of a label and the apostrophe of a name.
     let quoted = line.contains(['"', '\'']).then(|| crate::cli::sys::split(line)).flatten();
