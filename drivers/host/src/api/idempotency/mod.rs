@@ -198,10 +198,12 @@ impl Deduplicator {
         }
         self.compact_at = monotonic + COMPACTION_INTERVAL;
         // Real block time even on a sole validator: a brief start with a wrong clock keeps its keys.
-        let now = Now { block_ms: self.handle.status().time.as_millis(), ..self.now() };
+        let status = self.handle.status();
+        let now = Now { block_ms: status.time.as_millis(), ..self.now() };
         if self.path.exists()
             && let Ok(store) = open(&mut self.store, &self.path)
-            && let Err(error) = store.compact(now, |key| self.watched.contains_key(key))
+            && let Err(error) =
+                store.compact(now, status.height, |key| self.watched.contains_key(key))
         {
             tracing::warn!(%error, "cannot remove expired idempotency keys; check the disk");
         }
@@ -214,7 +216,7 @@ impl Deduplicator {
         let now = self.now();
         let Ok(store) = open(&mut self.store, &self.path) else { return false };
         if self.expiry.begin_sweep(now) {
-            store.sweep(now, |key| self.watched.contains_key(key));
+            store.sweep(now, self.handle.status().height, |key| self.watched.contains_key(key));
         }
         store.get(key).is_some_and(|record| self.expiry.awaits_block(record.created_ms, now))
             && !self.watched.contains_key(key)

@@ -30,7 +30,7 @@ impl Deduplicator {
         let hub = self.hub.clone();
         // Requests report an unreadable store.
         let Ok(store) = self.store() else { return };
-        for (_, record) in store.iter().filter(|(_, record)| is_undecided(record)) {
+        for (_, record) in store.iter().filter(|(_, record)| record.is_undecided()) {
             hub.add_undecided(record.id, record.created_ms);
         }
     }
@@ -71,7 +71,7 @@ impl Deduplicator {
     /// Has the hub's outcome of a transaction stored, unless the store has one.
     pub(in crate::api) fn watch(&mut self, id: TransactionId) {
         if let Some((key, record)) = self.store.as_ref().and_then(|store| store.find(id))
-            && is_undecided(record)
+            && record.is_undecided()
         {
             self.watched.insert(key, id);
         }
@@ -145,8 +145,4 @@ async fn ask_chain(
         });
     }
     Ok(())
-}
-
-const fn is_undecided(record: &Record) -> bool {
-    matches!(record.state, State::Signed { .. }) && !record.is_ruled_out()
 }

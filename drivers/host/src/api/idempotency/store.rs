@@ -113,6 +113,17 @@ impl Record {
         matches!(self.evidence, Evidence::RuledOut) && self.was_refused()
     }
 
+    pub(super) const fn is_undecided(&self) -> bool {
+        matches!(self.state, State::Signed { .. }) && !self.is_ruled_out()
+    }
+
+    /// Whether a block after `tip` can still include the transaction, of which a peer may have a copy.
+    fn may_execute_after(&self, tip: Height) -> bool {
+        let is_valid =
+            |signed: &SignedTransaction| signed.read().is_ok_and(|read| tip < read.expires);
+        self.is_undecided() && self.transaction().is_some_and(|(signed, _)| is_valid(&signed))
+    }
+
     /// Returns the changes that recreate this record.
     fn changes(&self, key: &ScopedKey) -> Vec<Change> {
         let signed = self.sent.clone().map(|(transaction, after)| Self {
@@ -226,12 +237,14 @@ impl Store {
         self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
     }
 
-    /// Removes the expired keys from memory, except those whose transaction `is_pending`.
-    pub(super) fn sweep(&mut self, now: Now, is_pending: impl Fn(&ScopedKey) -> bool) {
+    /// Removes the expired keys from memory, except those whose transaction `is_pending` here, or
+    /// was left undecided by an earlier run and may yet execute.
+    pub(super) fn sweep(&mut self, now: Now, tip: Height, is_pending: impl Fn(&ScopedKey) -> bool) {
         for (plugin, records) in &mut self.scopes {
             let before = records.len();
             records.retain(|hash, record| {
                 !now.has_expired(record.created_ms)
+                    || record.may_execute_after(tip)
                     || is_pending(&ScopedKey { plugin: plugin.clone(), hash: *hash })
             });
             self.has_excess |= records.len() < before;
@@ -242,9 +255,10 @@ impl Store {
     pub(super) fn compact(
         &mut self,
         now: Now,
+        tip: Height,
         is_pending: impl Fn(&ScopedKey) -> bool,
     ) -> io::Result<()> {
-        self.sweep(now, is_pending);
+        self.sweep(now, tip, is_pending);
         if self.has_excess {
             self.log = None;
             self.log = Some(self.rewrite()?);
@@ -430,10 +444,10 @@ mod tests {
         let of_plugin = |number| change(Some("molly"), number, State::Cancelled);
         store.commit((0..PLUGIN_KEYS).map(of_plugin).collect()).unwrap();
         let extra = of_plugin(PLUGIN_KEYS);
-        store.sweep(Now { clock_ms: RETENTION_MS, block_ms: RETENTION_MS }, |_| false);
+        store.sweep(Now { clock_ms: RETENTION_MS, block_ms: RETENTION_MS }, Height(0), |_| false);
         assert!(!store.has_room_for(&extra.0));
         assert!(store.has_room_for(&change(None, 0, State::Cancelled).0));
-        store.sweep(LATE, |_| false);
+        store.sweep(LATE, Height(0), |_| false);
         assert!(store.has_room_for(&extra.0));
         store.commit(vec![extra]).unwrap();
         assert_eq!(Store::open(&path).unwrap().iter().count(), 1);
@@ -458,11 +472,23 @@ mod tests {
         let mut store = Store::open(&path).unwrap();
         store.commit(vec![(key.clone(), record.clone())]).unwrap();
         store.add_keyless(record.unwrap()).unwrap();
-        store.compact(LATE, |pending| *pending == key).unwrap();
+        store.compact(LATE, Height(0), |pending| *pending == key).unwrap();
         let restarted = Store::open(&path).unwrap();
         assert!(restarted.get(&key).is_some() && restarted.iter().count() == 1);
-        store.compact(LATE, |_| false).unwrap();
+        store.compact(LATE, Height(0), |_| false).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
+    }
+
+    #[test]
+    fn key_from_an_earlier_run_lasts_while_its_transaction_may_execute() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, [signed, ..]) = (directory.path().join("keys"), golden_changes());
+        Store::open(&path).unwrap().commit(vec![signed.clone()]).unwrap();
+        let mut restarted = Store::open(&path).unwrap();
+        for (tip, is_kept) in [(8, true), (9, false)] {
+            restarted.sweep(LATE, Height(tip), |_| false);
+            assert_eq!(restarted.get(&signed.0).is_some(), is_kept, "at block {tip}");
+        }
     }
 
     #[test]
