@@ -46,7 +46,8 @@ pub(crate) async fn vote(
     request: ChangeRequest,
     consent: Consent,
 ) -> anyhow::Result<()> {
-    let view = session.client.changes().await?;
+    // A vote may be what a halted network needs, and the chain checks it anyway.
+    let view = session.client.accepting_stale().changes().await?;
     if let Some(warning) = warning_for(&view, &request) {
         aside(&warning);
         let must_ask = match consent {
@@ -83,7 +84,8 @@ pub(crate) async fn send(
     let reason = absence::waiting_for_whom(&session.client, &condition).await;
     let message = format!(
         "the request ({}) is not final, so nothing has changed yet. It may still become final: \
-         check with `bitcraps network changes`, or withdraw it with `bitcraps cancel`. {reason}",
+         check with `bitcraps network changes --stale`, or withdraw it with `bitcraps cancel`. \
+         {reason}",
         short(id)
     );
     bail!(refusal(CauseCode::NOT_FINAL, message))

@@ -61,7 +61,8 @@ pub(super) async fn pay(node: &Path, payment: &Payment) -> Option<Response> {
 /// Reads an account. Returns `None` if the node is down.
 pub(super) async fn read(node: &Path, account: &str, demand: Demand) -> Option<Response> {
     let query = match demand {
-        Demand::Ordinary => String::new(),
+        // As the control of the check, it must also succeed on a node that is cut off.
+        Demand::Ordinary => "?stale".into(),
         Demand::MinHeight(height) => format!("?min_height={height}"),
         Demand::Fresh => "?fresh".into(),
     };
