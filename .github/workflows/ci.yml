@@ -33,9 +33,6 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
-        with:
-          # .ci/semver reads the last release from the history.
-          fetch-depth: 0
       - run: rustup toolchain install && rustup target add wasm32-unknown-unknown
       - uses: actions/cache@v6
         with:
