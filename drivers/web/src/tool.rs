@@ -45,6 +45,8 @@ enum Tool {
         #[serde(default)]
         nodes: Vec<String>,
     },
+    /// Returns the access token of the newest stored key, if they are those of a private network.
+    AccessToken { keys: String },
     /// Returns the network and the routes of a ticket.
     Routes { text: String },
     /// Answers a gateway's challenge.
@@ -84,6 +86,9 @@ pub fn call_tool(call: &[u8]) -> Result<Value, RequestError> {
                 RoutedTicket { invitation, pass: None, routes }.to_string()
             }))
         }
+        Tool::AccessToken { keys } => {
+            json!(newest_key(&keys).map(|key| key.access_token().to_string()))
+        }
         Tool::Routes { text } => describe(&read_ticket(&text)?),
         Tool::RelayProof { seed, challenge } => {
             json!(hex(&relay_proof(bytes(&seed)?, bytes(&challenge)?)))
@@ -106,15 +111,19 @@ fn qr_rows(text: &str) -> Result<Vec<String>, RequestError> {
     Ok((0..code.size()).map(row).collect())
 }
 
+fn newest_key(keys: &str) -> Option<NetworkKey> {
+    let stored = StoredKeys::decode(&unhex(keys)?).ok()?;
+    stored.keys.iter().cloned().max_by_key(NetworkKey::version)
+}
+
 fn ticket(server: Server, keys: &str) -> Option<Ticket> {
-    let stored = StoredKeys::decode(&unhex(keys)?).unwrap_or_else(|_| StoredKeys::nothing());
     Some(Ticket {
         network: server.network.parse().ok()?,
         name: Text::new(server.name).ok()?,
         hints: List::new(Vec::new()).ok()?,
         table: None,
         voucher: None,
-        key: stored.keys.iter().cloned().max_by_key(NetworkKey::version),
+        key: newest_key(keys),
         work_bits: server.work_bits,
     })
 }

@@ -427,11 +427,9 @@ export class PageNode extends EventTarget {
     return this.#ticket(this.#routes.forTicket());
   }
 
-  /** The token that shows a private network's node that the page has its key, as `NetworkKey::access_token` does. @returns {string | undefined} */
+  /** The token that shows a private network's node that the page has its key. @returns {string | undefined} */
   get accessToken() {
-    // The stored keys begin with their number, and then the newest: its version as a varint, and its secret.
-    const seed = /^0[1-8](?:[89a-f].)*[0-7].(.{64})/.exec(this.#keys)?.[1];
-    return seed && this.tool({ tool: 'key', seed }).peer;
+    return this.tool({ tool: 'access_token', keys: this.#keys }) ?? undefined;
   }
 
   /** A private network's stored keys, in hexadecimal. */
