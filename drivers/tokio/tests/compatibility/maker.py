@@ -1,6 +1,7 @@
 """Writes a release's data with that release's binaries. It needs faketime.
 
-This is the maker of 0.8.0, from which the next release's is derived. The makers of earlier releases are in git history.
+This is the maker of 0.8.0, with that release's flags. The next release's is derived from it.
+The makers of earlier releases are in git history.
 
 Most nights are played with the clocks set back, so whatever can expire has expired on any date of a check. A copy of
 the game then plays on a century ahead, so that its tournament is always recent.

@@ -58,7 +58,7 @@ const CELLAR_FOUNDER: &str = "b72384d22cbc6e5594cd8e5977e3569ae8bb858b8f823a6de2
 const CELLAR_GUEST: &str = "9d19f29c3fd0af05a168ad0252cfe08c6354a3cee4b42086f77eb6d8ac48bdc8";
 const PORCH_BOT: &str = "craps1g4gwu5n3illo56ooxltrmgherf2pfxfoztoiojsql2f44x4tcbyozaadcrg4gfa";
 
-const RELEASES: [Release; 7] = [
+const RELEASES: [Release; 8] = [
     Release {
         version: "0.1.0",
         network: "private",
@@ -131,6 +131,16 @@ const RELEASES: [Release; 7] = [
         balances: &[("bert", 585), ("eve", 440), ("lou", 510)],
         backup_root: "f08d245c5316fff7a886978e714310ebdb91a8326f9e319c4b05678f82c0537d",
         backup_balances: &[("bert", 585), ("eve", 440), ("lou", 510)],
+    },
+    Release {
+        version: "0.8.0",
+        network: "cup",
+        backups: "disk/",
+        backup_owner: "cup/anna",
+        nodes: &["anna"],
+        balances: &[("bert", 515), ("eve", 500), ("lou", 500)],
+        backup_root: "5baa11ea43afff53168a3405b7ca1d59b984649e708bb6b64123b5257b0eb4e2",
+        backup_balances: &[("bert", 515), ("eve", 500), ("lou", 500)],
     },
 ];
 

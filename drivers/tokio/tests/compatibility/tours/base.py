@@ -211,7 +211,9 @@ class BaseTour:
         """The simulator's scenario files, reports and saved runs."""
         sim = self.product.beside("bitcraps-sim")
         for saved in sorted(Path(self.at("sim")).glob("*.sim")):
-            sim.run("replay", saved)
+            # Earlier releases let a run pass whose faults never acted.
+            done = sim.call("replay", saved)
+            self.expect(done.returncode in (0, 14), f"{saved.name} exited with {done.returncode}: {done.stderr[-300:]}")
             done = sim.call("run", saved.with_suffix(".toml"), "--json")
             # A seed may draw another run.
             self.expect(

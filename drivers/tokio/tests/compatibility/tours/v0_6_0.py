@@ -67,6 +67,10 @@ class Tour(BaseTour):
             )
             for night in (1, 2)
         ]
+        hands = Path(self.at("hands.jsonl"))
+        self.expect(self.product.call("hand", "play", hands).returncode == 2, "ambiguous hands are played")
+        for ambiguous, as_read in ("2 1/2x", "2-1-2x"), ("1.000", "1"), ('"2x3"', "[2, 3]"):
+            hands.write_text(hands.read_text().replace(ambiguous, as_read))
         self.facts["hands"] = self.replayed_hands()
         names = "breaks", "remove_dealers", "listen_wait"
         self.facts["settings by file"] = self.settings_of(

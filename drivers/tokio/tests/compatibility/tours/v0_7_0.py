@@ -28,7 +28,7 @@ PAYMENTS = {
     "pending": ("lou", 27),
     "refused": ("lou", 5000),
 }
-SETTINGS = {"strict_idempotency": "on", "isolated": "on", "first_rules": "5", "backup_every": "5m"}
+SETTINGS = {"isolated": "on", "backup_every": "5m"}
 RESULT_KEYS = "score", "missed", "place", "is_late", "bought_in", "net"
 
 
@@ -137,8 +137,8 @@ class Tour(BaseTour):
             "default": self.settings_of(*SETTINGS),
             "by file": self.settings_of(*SETTINGS, env={"BITCRAPS_CONFIG": self.at("settings.toml")}),
             "by variables": self.settings_of(*SETTINGS, env=variables),
-            "remembered": self.settings_of("first_rules", data=self.at(ANNA)),
-            "of the light node": self.settings_of("strict_idempotency", data=self.at("ahead/lou")),
+            "remembered": self.settings_of(data=self.at(ANNA)),
+            "of the light node": self.settings_of(data=self.at("ahead/lou")),
         }
         flags = "--hands", "2,000", "--bankroll", "20", "--session", "100", "--seed", "7", "--threads", "1"
         self.ask("hand", "simulate", "goal.txt", *flags)
