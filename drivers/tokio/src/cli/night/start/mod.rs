@@ -492,7 +492,7 @@ async fn prepare_table(
                 }
                 wait_for_bets(client, table.id).await?;
             }
-            if planned.is_exceeded_by(table.rules.limits.clone()) {
+            if planned.is_exceeded_by(table.rules.limits) {
                 aside(
                     "warning: at this table, one long shot can tie up the bank. For a table with \
                      limits, type last-hand and start again",

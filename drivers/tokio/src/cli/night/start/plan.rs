@@ -79,7 +79,7 @@ impl Plan {
 
     /// Whether a table with `limits` lets a long shot win more than this plan does.
     pub(super) fn is_exceeded_by(&self, mut limits: Limits) -> bool {
-        let mut own = self.rules.limits.clone();
+        let mut own = self.rules.limits;
         let mut pairs = long_shots(&mut limits).into_iter().zip(long_shots(&mut own));
         pairs.any(|((theirs, _), (own, _))| theirs.max_win > own.max_win)
     }
