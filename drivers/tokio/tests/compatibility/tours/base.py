@@ -207,6 +207,15 @@ class BaseTour:
             "chips are lost",
         )
 
+    def keeps_rules(self, sim, report):
+        """A stored report, given as a configuration, runs with the rules and the kind of key that it had."""
+        again = json.loads(sim.call("run", "--config", report, "--json").stdout)
+        was, now = (
+            (config.get("rules") or 1, config.get("dice_key") or "dealer")
+            for config in (json.loads(report.read_text())["config"], again["config"])
+        )
+        self.expect(was == now, f"{report.name} had {was}, and runs with {now}")
+
     def simulations(self):
         """The simulator's scenario files, reports and saved runs."""
         sim = self.product.beside("bitcraps-sim")
@@ -214,6 +223,7 @@ class BaseTour:
             # Earlier releases let a run pass whose faults never acted.
             done = sim.call("replay", saved)
             self.expect(done.returncode in (0, 14), f"{saved.name} exited with {done.returncode}: {done.stderr[-300:]}")
+            self.keeps_rules(sim, saved.with_suffix(".json"))
             done = sim.call("run", saved.with_suffix(".toml"), "--json")
             # A seed may draw another run.
             self.expect(

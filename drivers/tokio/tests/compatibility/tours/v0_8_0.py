@@ -143,7 +143,7 @@ class Tour(BaseTour):
     def cellar(self) -> None:
         """The private game starts with its stored settings and options, and keeps its rules, link and table."""
         night = Season(self.product, self.at("cellar"), ("hana", "pia"), 47761)
-        hosting, hana = night.host("--rules", "crapless", "--min", "5", "--betting-time", "0"), night["hana"]
+        hosting, hana = night.host(), night["hana"]
         self.expect(hosting["short_code"] == self.made["cellar"]["short_code"], f"the game has another link: {hosting}")
         self.facts["cellar"] = {
             "private": hana.get("/v1/status")["private"],
@@ -153,6 +153,13 @@ class Tour(BaseTour):
         night.start("pia", "node")
         call = "transfer", hana.get("/v1/status")["address"], "1", "--idempotency-key", "k"
         until(lambda: self.product.call(*call, data=night.at("pia")).returncode == 0, "a member's payment")
+        # A lobby gets a new table, whose rules come from the stored file.
+        night.stop("pia", "hana")
+        night.host("--new-night", "--lobby")
+        self.expect(
+            night.game()["table"] > 1 and night.table()["rules"] == self.facts["cellar"]["house rules"],
+            f"the next table has the rules {night.table()['rules']}",
+        )
 
 
 def respond(node: Api, path: str, body: Any, headers: dict[str, str]) -> dict[str, Any]:
