@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use bitcraps_api::proofs;
 use bitcraps_practice::hands;
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
@@ -29,12 +28,8 @@ pub struct HandFile {
 }
 
 impl HandFile {
-    /// Starts exporting the hands of `table`, which may be closed. A light node refuses, but it too
-    /// says so if the table has never existed.
+    /// Starts exporting the hands of `table`, which may be closed.
     pub(super) async fn of(reader: &Reader<'_>, table: TableId) -> Result<Self, RequestError> {
-        if reader.handle.status().light {
-            check_has_existed(table, proofs::next_table(|query| reader.prove(query)).await?)?;
-        }
         let find = reader.query(move |node| {
             let next_table = node.state().meta().next_table;
             let is_hosted =
@@ -100,7 +95,7 @@ fn format_line(line: HandLine) -> Bytes {
     hands::line(line).into()
 }
 
-fn check_has_existed(table: TableId, next_table: TableId) -> Result<(), RequestError> {
+pub(super) fn check_has_existed(table: TableId, next_table: TableId) -> Result<(), RequestError> {
     if table > TableId(0) && table < next_table {
         return Ok(());
     }

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use bitcraps_api::seat::{self, Sight};
-use bitcraps_api::{shown, table_not_found};
+use bitcraps_api::{proofs, shown, table_not_found};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
@@ -12,7 +12,7 @@ use super::spending::parse_transaction;
 use super::{Context, Reader, Service, Timeout, parse};
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
-use crate::api::hand_file::HandFile;
+use crate::api::hand_file::{HandFile, check_has_existed};
 use crate::api::route::{OPENAPI, no_path};
 use crate::api::stream::Snapshot;
 use crate::api::{
@@ -235,7 +235,11 @@ impl Service {
                 let lines = move |node: &LightNode| shown(node.lines(room));
                 Answer::of(&self.owners.mark(room, ask::query_light(handle, lines).await?).await)
             }
-            ApiRequest::Hands(_) => return Err(light::refuses("export hands")),
+            ApiRequest::Hands(id) => {
+                // Commands tell a closed table from an unused number by this error.
+                check_has_existed(id, proofs::next_table(|query| reader.prove(query)).await?)?;
+                return Err(light::refuses("export hands"));
+            }
             ApiRequest::Blocks(_) => return Err(light::refuses("show blocks")),
             ApiRequest::History(_) | ApiRequest::HistoryPage(..) | ApiRequest::Activity(_) => {
                 return Err(light::refuses("keep history"));
