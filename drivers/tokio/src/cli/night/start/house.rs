@@ -7,7 +7,7 @@ use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::house::House;
 
-use super::plan::without_additions;
+use super::long_shots::without_additions;
 use crate::cli::args::HouseOptions;
 use crate::cli::exit::Usage;
 use crate::cli::house_rules::{has_rules_file, house_rules, overridden};
@@ -16,7 +16,7 @@ use crate::cli::house_rules::{has_rules_file, house_rules, overridden};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct HouseRules {
     pub(super) rules: Rules,
-    /// Whether they come from a file, to which a [`Plan`](super::plan::Plan) adds nothing.
+    /// Whether they come from a file, to which a night's plan adds nothing.
     pub(super) is_exact: bool,
 }
 

@@ -3,6 +3,7 @@
 //! is being unseated during a roll, and stays removed.
 
 mod house;
+mod long_shots;
 pub(crate) mod plan;
 mod record;
 mod renewal;

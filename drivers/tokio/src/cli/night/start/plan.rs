@@ -1,22 +1,17 @@
 //! Chooses a new night's bank and house rules, and finds terms under which friends cannot play.
 
 use bitcraps_host::api::GroupTerms;
-use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
+use bitcraps_protocol::craps::{Limits, Rules};
 use bitcraps_protocol::night::fair_rules;
 
 use super::HouseRules;
+use super::long_shots::{LONGEST_ODDS, SIDE_BET_DIVISOR, limit_winnings, long_shots};
 use crate::cli::args::Host;
 use crate::cli::exit::Usage;
 use crate::cli::output::{grouped, quantity};
 
 /// The default bank, in buy-ins.
 const BANK_BUY_INS: u64 = 1_000;
-/// The highest payout of a standard bet, to 1. No limit on winnings rules out its minimum stake.
-const LONGEST_ODDS: u64 = 1_000;
-/// One side bet can win the bank divided by this. A player has at most 32 bets.
-const SIDE_BET_DIVISOR: u64 = 100;
-/// The same for hardways and one-roll bets, whose odds are below 35 to 1.
-const PROPOSITION_DIVISOR: u64 = 20;
 
 /// The host's chips.
 #[derive(Clone, Copy)]
@@ -93,24 +88,6 @@ impl Plan {
     }
 }
 
-/// Limits what one long shot can win, because a bet reserves its highest payout in the bank.
-fn limit_winnings(limits: &mut Limits, bank: u64) {
-    for (limit, divisor) in long_shots(limits) {
-        let most = (bank / divisor).max(limit.min.0.saturating_mul(LONGEST_ODDS));
-        limit.max_win = limit.max_win.min(Chips(most));
-    }
-}
-
-const fn long_shots(limits: &mut Limits) -> [(&mut Limit, u64); 4] {
-    let Limits { sides, props, own, hardways, line: _, place: _, field: _ } = limits;
-    [
-        (sides, SIDE_BET_DIVISOR),
-        (props, PROPOSITION_DIVISOR),
-        (own, PROPOSITION_DIVISOR),
-        (hardways, PROPOSITION_DIVISOR),
-    ]
-}
-
 /// Refuses the options of `host` that the limits of a tournament with `chips` would override.
 pub(super) fn check_tournament(host: &Host, rules: &Rules, chips: u64) -> Result<(), Usage> {
     let limited = fair_rules(rules.clone(), chips);
@@ -137,19 +114,6 @@ pub(crate) fn check_buy_in(buy_in: u64, rules: &Rules, advice: &str) -> Result<(
         return Err(Usage(format!("{}: {advice}", small_buy_in(buy_in, minimum))));
     }
     Ok(())
-}
-
-/// Returns `rules` without the terms that a [`Plan`] sets.
-pub(super) fn without_additions(rules: &Rules) -> Rules {
-    let (mut rules, mut usual) = (rules.clone(), Rules::default());
-    if rules.max_seats == Rules::MAX_SEATS {
-        rules.max_seats = usual.max_seats;
-    }
-    let pairs = long_shots(&mut rules.limits).into_iter().zip(long_shots(&mut usual.limits));
-    for ((limit, _), (usual, _)) in pairs {
-        limit.max_win = usual.max_win;
-    }
-    rules
 }
 
 /// Returns the reasons why some of `players` could not play with this buy-in at a table.
@@ -183,12 +147,13 @@ fn small_buy_in(buy_in: u64, minimum: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::craps::{Bet, Dice, Moment, Player, RollTicket, Table};
+    use bitcraps_protocol::craps::{Bet, Chips, Dice, Moment, Player, RollTicket, Table};
     use bitcraps_tokio::data_dir::DataDir;
     use clap::Parser;
 
     use super::*;
     use crate::cli::house_rules::house_rules;
+    use crate::cli::night::start::long_shots::without_additions;
     use crate::cli::night::start::{SUPPLY, first_terms};
 
     const PLAYER: Player = Player([2; 32]);
