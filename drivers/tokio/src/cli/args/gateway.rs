@@ -39,7 +39,7 @@ pub(crate) struct Gateway {
     pub(crate) plain_http: Option<SocketAddr>,
     /// An address at which nodes reach this gateway, besides DOMAIN, such as a reverse proxy on
     /// another port; may be repeated, and the first is the one for `--via`
-    #[arg(long, value_name = "URL", value_parser = url)]
+    #[arg(long, value_name = "URL", value_parser = url, hide_short_help = true)]
     pub(crate) url: Vec<Address>,
     /// The reverse proxies whose X-Forwarded-For header is believed, comma-separated, each an IP
     /// address or a range such as 10.0.0.0/8 [default: this machine]

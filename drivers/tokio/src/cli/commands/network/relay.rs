@@ -24,12 +24,15 @@ pub(crate) async fn run(
     output: Output,
 ) -> anyhow::Result<()> {
     for (name, is_set) in [
-        ("plugins", !config.plugins.value.is_empty()),
+        ("plugins", config.plugins.value.iter().any(|plugin| plugin.enabled)),
         ("`web`", config.web.value.is_some()),
         ("`backup`", config.backup.value.is_some()),
     ] {
         if is_set {
-            let text = format!("a relay cannot use {name}; remove that from its settings");
+            let text = format!(
+                "a relay cannot use {name}; remove that from its settings, and keep `security` at \
+                 staging or lower, because higher levels need backups"
+            );
             return Err(Usage(text).into());
         }
     }
