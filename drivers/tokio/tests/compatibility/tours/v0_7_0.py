@@ -236,17 +236,20 @@ class Tour(BaseTour):
         return int(until(read, "a fresh read")["balance"])
 
     def next_night(self) -> None:
-        """A start without options advises the stored ones, and a tournament can be turned on and off."""
+        """The stored options are advised, a start without any keeps the house rules, and a tournament can be turned on
+        and off."""
         night = Season(self.product, self.at("cup"), ["anna"])
+        advice = re.findall(r" host (cup .*)\n", self.product.call("status", data=night.at("anna")).stderr)
         # Any flag would replace the stored options.
         env = {"BITCRAPS_LISTEN": f"127.0.0.1:{night.port('anna')}", "BITCRAPS_WEB": f"127.0.0.1:{WEB_PORT}"}
         anna = self.product.node(night.at("anna"), "host", env=env)
         hosting = anna.ready
         self.expect(hosting["short_code"] == self.made["cup"]["short_code"], f"the game has another link: {hosting}")
-        advice = until(lambda: re.search(r" host (cup .*)\n", anna.log.read_text()), "the advice to repeat options")
-        words = [part for word in shlex.split(advice[1]) for part in word.split("=", 1)]
+        minimum = anna.get(f"/v1/tables/{hosting['table']}")["rules"]["limits"]["line"]["min"]
+        self.expect(minimum == 5, f"the table has a minimum of {minimum}")
+        words = [part for word in shlex.split(advice[0]) for part in word.split("=", 1)]
         for option in ("--as", "anna"), ("--buy-in", "500"), ("--tournament", "1"):
-            self.expect(option in pairwise(words), f"the advice `{advice[1]}` lacks {option}")
+            self.expect(option in pairwise(words), f"the advice `{advice[0]}` lacks {option}")
         request = {"type": "set_tournament", "come_outs": 4}
         self.interface["terms"] = [
             without(terms, "max_bots")
