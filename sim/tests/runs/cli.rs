@@ -263,7 +263,8 @@ fn outputs_replace_only_their_own_kind_without_a_copy() {
 #[test]
 fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     let shell = Shell::new();
-    shell.write("file", "");
+    shell.write("file", "nodes = 4");
+    shell.write("blank", "");
     shell.write("wide.toml", b"\xff\xfen\0o");
     shell.write("latin.toml", b"nodes = 4\n# caf\xe9\n");
     for (line, error) in [
@@ -284,14 +285,14 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("run --nodes 4.5", "'--nodes <NODES>': expected a whole number"),
         ("run --players 1 --light 2", "raise --players to 2"),
         ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
-        ("run file", "file is empty: add lines"),
+        ("run blank", "blank is empty: add lines"),
         ("run --latency 1..2s", "write 1s..2s or 1ms..2s"),
         ("run wide.toml", "wide.toml: it is incomplete"),
         ("run latin.toml", "latin.toml: line 2 is not valid UTF-8"),
     ] {
         assert_eq!(shell.expect(2, line).says(error).stdout, "", "{line}");
     }
-    assert_eq!(fs::read_dir(shell.path(".")).unwrap().count(), 3, "no file is left behind");
+    assert_eq!(fs::read_dir(shell.path(".")).unwrap().count(), 4, "no file is left behind");
 }
 
 #[test]

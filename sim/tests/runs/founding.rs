@@ -19,8 +19,9 @@ fn slow_links_and_hostile_founders_need_no_operator() {
         "--byzantine 1 --strategy censor --script false-greetings",
     ] {
         for seed in sample(1..=12, 6) {
-            let report =
-                Shell::new().expect(0, &format!("{RUN} {network} --seed {seed} --json")).json();
+            let report = Shell::new()
+                .expect(0, &format!("{RUN} --rolls 1 {network} --seed {seed} --json"))
+                .json();
             assert_eq!(report["diagnosis"]["operator_steps"], serde_json::json!({}), "{network}");
             assert_eq!(report["counters"]["first block in time"], 1, "{network}");
         }
@@ -44,7 +45,7 @@ fn a_pause_without_a_known_fault_fails_within_ten_seconds() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn slow_links_are_not_reported_as_absent_validators() {
-    let run = format!("{RUN} --nodes 2 --latency 3s --every 20s --json");
+    let run = format!("{RUN} --rolls 1 --nodes 2 --latency 3s --every 20s --json");
     let pause = &Shell::new().expect(0, &run).json()["diagnosis"]["longest_pause"];
     assert_eq!(pause["cause"], "failed_views", "{pause}");
 }
@@ -52,7 +53,7 @@ fn slow_links_are_not_reported_as_absent_validators() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn an_upgrade_is_reported_as_an_operators_step() {
-    let ran = Shell::new().expect(0, &format!("{RUN} --rules 4 --upgrade 500ms"));
+    let ran = Shell::new().expect(0, &format!("{RUN} --rolls 1 --rules 4 --upgrade 500ms"));
     assert!(ran.stdout.contains("operators' steps: "), "{}", ran.stdout);
 }
 

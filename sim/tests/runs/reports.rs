@@ -57,7 +57,8 @@ fn an_outage_that_another_option_ends_is_reported() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn configured_faults_that_cannot_act_are_reported() {
     let shell = Shell::new();
-    let config = json!({"upgrade_ms": 9000, "absent_ms": 9000, "faults": {"duplicate_ppm": 9000}});
+    let config =
+        json!({"upgrade_ms": 900_000, "absent_ms": 900_000, "faults": {"duplicate_ppm": 9000}});
     shell.write("config.json", config.to_string());
     let expected = json!([
         "the upgrade lies after the fault phase, so it was made without faults: raise --until",

@@ -558,6 +558,8 @@ fn router_accepts_exactly_the_described_parameters_keys_and_bodies() {
             let value = match (name, parameter["schema"]["type"].as_str().unwrap()) {
                 ("probe", _) => "live",
                 ("since", _) => "0",
+                // It excludes `fresh`.
+                ("stale", _) => "false",
                 ("after", _) | (_, "integer") => "1",
                 (_, "boolean") => "true",
                 _ => KEY,

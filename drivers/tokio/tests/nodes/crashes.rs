@@ -450,6 +450,8 @@ async fn files_of_every_row_are_whole_and_durable() {
 
     let rows = computer.seen.iter().filter_map(|path| layout::find(path.split_once('/')?.1));
     let covered: BTreeSet<_> = rows.map(|row| row.names).collect();
-    let missing: Vec<_> = TABLE.iter().filter(|row| !covered.contains(row.names)).collect();
+    let is_written = |names: &[&str]| names != ["night-rules-*.json"]; // Stored by 0.8.0.
+    let missing = TABLE.iter().filter(|row| is_written(row.names) && !covered.contains(row.names));
+    let missing: Vec<_> = missing.collect();
     assert!(missing.is_empty(), "write a file of each of these rows in this test: {missing:?}");
 }

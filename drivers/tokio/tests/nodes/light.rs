@@ -19,7 +19,7 @@ pub(crate) async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Chil
     (child, said.pop().unwrap())
 }
 
-async fn terminate(mut process: Child) {
+pub(crate) async fn terminate(mut process: Child) {
     send_sigterm(process.id().unwrap());
     in_time(process.wait()).await.unwrap().unwrap();
 }

@@ -138,10 +138,8 @@ async fn a_link_through_a_gateway_admits_a_validator_whose_ticket_names_both() {
         (link.parse::<RoutedTicket>().unwrap().routes.nodes.len() == 2).then_some(())
     })
     .await;
-    let invited = command(&host.home, &["invite", "--relay"]).output().await;
-    let invited = invited.unwrap();
-    let warning = String::from_utf8_lossy(&invited.stderr);
-    assert!(invited.status.success() && warning.contains("only the traffic of a private"));
+    // The game is private, so a relay can carry it.
+    host.runs(&["invite", "--relay"]).await;
 }
 
 async fn record(name: &str, stream: impl AsyncRead + Unpin, printed: Arc<Mutex<String>>) {

@@ -223,7 +223,7 @@ fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path)
     let out = file.to_str().unwrap();
     assert_eq!(ask(&["receipt", "1:2", "--anybody", "--out", out]).1, Some(0));
     assert_eq!(stdout_and_code(&["verify", out, "--genesis", genesis]).1, Some(0));
-    let (header, _) = ask(&["network", "header"]);
+    let (header, _) = ask(&["network", "header", "--stale"]);
     assert_eq!(stdout_and_code(&["verify", out, "--header", header.trim()]).1, Some(0));
     assert_eq!(ask(&["receipt", "1:99"]).1, Some(1));
 

@@ -270,6 +270,8 @@ async fn guest_chooses_a_name_and_sees_the_standings_while_the_host_has_stopped(
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
+    // A tournament gets a new table, with its limits.
+    const TABLE: u32 = 2;
     let directory = tempfile::tempdir().unwrap();
     let hosting = format!("host --buy-in 500 --no-qr --web off --listen {}", free_place());
     let mut host =
@@ -278,24 +280,25 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     let maya = night::Terminal::join(directory.path(), "maya", link.trim(), &[]);
     host.prints("maya has joined").await;
     host.types("tournament 1").await;
-    host.prints("A stake that you skip counts as lost.").await;
+    host.prints("A stake that you skip counts as lost").await;
+    maya.catches_up_with(&host).await;
     let mut play =
         night::Terminal::attach("play", maya.home.clone(), command(&maya.home, &["play"]));
     play.types("sit").await;
-    play.prints("A stake that you skip counts as lost.").await;
-    until("maya sits", async || host.client.table(1).await.unwrap().shooter).await;
+    play.prints("A stake that you skip counts as lost").await;
+    until("maya sits", async || host.client.table(TABLE).await.unwrap().shooter).await;
     host.types("start").await;
     play.prints("Round 1 of 3, come-out 1 of 1, stake 10; score 500, limit 500.").await;
     assert!(fails(&maya.home, &["rebuy"]).await.contains("a tournament has no re-buys"));
 
     let player = maya.key().await;
-    let remove = OperationRequest::Remove { table: 1, player: player.clone() };
-    for operation in [remove, OperationRequest::Readmit { table: 1, player }] {
+    let remove = OperationRequest::Remove { table: TABLE, player: player.clone() };
+    for operation in [remove, OperationRequest::Readmit { table: TABLE, player }] {
         host.client.execute(operation, |_| {}).await.unwrap();
         maya.catches_up_with(&host).await;
     }
     play.prints("Taking your seat again.").await;
-    until("maya sits again", async || maya.client.table(1).await.unwrap().shooter).await;
+    until("maya sits again", async || maya.client.table(TABLE).await.unwrap().shooter).await;
     for (round, stake) in [(1, 10), (2, 25), (3, 50)] {
         host.prints(&format!("Round {round}: the stake is {stake}.")).await;
         play.prints(&format!("Round {round} of 3")).await;
@@ -303,8 +306,8 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
         play.prints(&format!("{stake} more on pass")).await;
         until("the stake is decided", async || {
             // The last roll closes the table, which `roll` may report as an error.
-            command(&maya.home, &["roll", "1"]).output().await.unwrap();
-            maya.client.table(1).await.ok().is_none_or(|it| it.bets.is_empty()).then_some(())
+            command(&maya.home, &["roll", &TABLE.to_string()]).output().await.unwrap();
+            maya.client.table(TABLE).await.ok().is_none_or(|it| it.bets.is_empty()).then_some(())
         })
         .await;
     }
@@ -324,7 +327,7 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     host.prints("maya asks for a rematch; type: again").await;
     assert!(host.runs(&["status"]).await.contains("maya asks for a rematch"));
     host.types("again").await;
-    host.prints("night 2 waits in the lobby").await;
+    host.prints("night 3 waits in the lobby").await;
     let shown = host.runs(&["game", "show"]).await;
     assert!(shown.contains("maya 1 (holder)") && !shown.contains("asks for a rematch"), "{shown}");
 }

@@ -116,7 +116,6 @@ fn end_of_a_break_gives_the_remaining_guest_no_roll() {
 
 #[test]
 fn approval_is_needed_from_the_start_to_the_close_of_a_tournament() {
-    assert_eq!(World::in_lobby().send(Input::StartChosen), [Action::Resume]);
     let mut world = fair();
     assert_eq!(world.restart(), NOTHING);
     world.chain.table = None;

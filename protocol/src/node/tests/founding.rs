@@ -73,14 +73,15 @@ fn said_about_rules(net: &mut Network, index: usize) -> Vec<&'static str> {
 
 #[test]
 fn a_founder_follows_a_quorum_that_starts_with_older_rules_and_says_so() {
-    for version in [rules::FIRST, rules::REDRAW] {
+    for version in [rules::HOSTED, rules::REDRAW] {
         let mut net = Network::validators(4).rules(version).build();
         // The first proposal then follows the greetings.
-        net.hosts.iter_mut().for_each(|host| host.sync_time = SECOND / 10);
+        net.hosts.iter_mut().for_each(|host| host.sync_time = 2 * SECOND);
         net.start_all(0..4);
         let outvoted = leader_of(&net, 4);
         net.node_mut(outvoted).enable_diagnostics();
         net.node_mut(outvoted).begin_with_rules(rules::NEWEST);
+        net.run_for(SECOND);
         assert_eq!(first_rules(&mut net, MINUTE), version);
         assert_eq!(said_about_rules(&mut net, outvoted), ["other_first_rules"], "{version}");
     }

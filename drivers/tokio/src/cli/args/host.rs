@@ -215,7 +215,7 @@ mod tests {
             ("--approve off", "host off --approve"),
             ("--lobby 5", "--lobby takes no value"),
             ("--expires 12", "12h for hours"),
-            ("--expires 0s", "between one second and ten years"),
+            ("--expires 0s", "expected a duration"),
             ("--expires 4000d", "between one second and ten years"),
             ("--tournament --rolls 50", "cannot be used with"),
             ("--rebuys 1 --tournament=2", "cannot be used with"),

@@ -6,8 +6,9 @@ use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::ClientError;
 use tokio::time::{sleep, timeout};
 
-use super::{Laptop, MONTH, WEEK, stop, ticket};
+use super::{Laptop, MONTH, WEEK, ticket};
 use crate::cluster::until;
+use crate::light::terminate;
 use crate::night::Terminal;
 
 /// A host, a full guest and a light guest, each of which has paid 5 chips with the same key.
@@ -17,6 +18,11 @@ struct Payers {
     payee: String,
     /// The guests' payments.
     paid: Vec<String>,
+}
+
+/// A node that is killed may not have stored its last outcome, and then keeps that key for longer.
+async fn stop(node: Terminal) {
+    terminate(node.process).await;
 }
 
 impl Payers {

@@ -280,13 +280,13 @@ fn begin_next_night(night: &mut Night) {
 #[test]
 fn wins_add_up_across_nights_and_the_latest_winner_holds_the_crown() {
     let mut night = Night::tournament();
-    for scores in [[600, 400], [500, 500], [400, 600], [300, 700]] {
+    for scores in [[600, 400], [500, 501], [400, 600], [300, 700]] {
         finish(&mut night, scores);
         begin_next_night(&mut night);
         night.restart();
     }
     let plan = night.director.plan(&night.scene);
-    assert_eq!(plan.wins, [("anna".into(), 2), ("ben".into(), 3)].into());
+    assert_eq!(plan.wins, [("anna".into(), 1), ("ben".into(), 3)].into());
     assert_eq!(plan.holders, ["ben".into()].into());
     night.scene.members.remove("ben");
     let plan = night.director.plan(&night.scene);
