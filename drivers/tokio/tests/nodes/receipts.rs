@@ -254,7 +254,7 @@ fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path)
     }
     assert!(mine > 0, "the first node's bot bets in nearly every round");
 
-    let (stats, code) = ask(&["table", "stats", "1", "--json"]);
+    let (stats, code) = ask(&["table", "stats", "1", "--stale", "--json"]);
     let stats: Value = serde_json::from_str(&stats).unwrap();
     assert_eq!((stats["rolls"].as_u64(), code), (Some(6), Some(0)));
 }

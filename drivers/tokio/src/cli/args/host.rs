@@ -68,7 +68,7 @@ pub(crate) struct Host {
     pub(crate) bank: Option<u64>,
     #[command(flatten)]
     pub(crate) house: HouseOptions,
-    /// Play three rounds of N come-outs (8), with a rising stake and limits on bets
+    /// Play three rounds of N come-outs (8), with a rising stake and limits
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "8", value_parser = come_outs)]
     #[arg(conflicts_with_all = ["rolls", "rebuys"])]
@@ -88,7 +88,7 @@ pub(crate) struct Host {
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=i64::from(MAX_BOTS)))]
     pub(crate) bots: u8,
-    /// Let anybody who can reach this computer watch a new game, without its link
+    /// Let anybody watch a new game, without its link
     #[arg(long, conflicts_with = "private")]
     pub(crate) public: bool,
     /// Start only if the game is private, as a new one is
