@@ -82,18 +82,18 @@ export async function singleTap(page, [x, y], touch) {
   taps.set(page, { x, y, at: Date.now() });
 }
 
-/** Taps an element once. @param {import('playwright-core').Locator} target */
-export async function tap(target) {
-  await target.waitFor();
+/** Taps an element once. @param {import('playwright-core').Locator} target @param {{timeout?: number}} [options] */
+export async function tap(target, options) {
+  await target.waitFor(options);
   const { x = 0, y = 0, width = 0, height = 0 } = (await target.boundingBox()) ?? {};
-  await singleTap(target.page(), [x + width / 2, y + height / 2], () => target.tap());
+  await singleTap(target.page(), [x + width / 2, y + height / 2], () => target.tap(options));
 }
 
-/** Taps on a touch screen, and clicks elsewhere. @param {Page} page @param {string} selector */
-export async function press(page, selector) {
+/** Taps on a touch screen, and clicks elsewhere. @param {Page} page @param {string} selector @param {{timeout?: number}} [options] */
+export async function press(page, selector, options) {
   const isTouch = await page.evaluate(() => navigator.maxTouchPoints > 0);
   const target = page.locator(selector);
-  await (isTouch ? tap(target) : target.click());
+  await (isTouch ? tap(target, options) : target.click(options));
 }
 
 /** Waits until a bet is final: its chip is there and nothing of it is on its way. @param {Page} page @param {string} bet @param {number} amount */

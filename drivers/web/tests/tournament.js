@@ -21,11 +21,22 @@ export async function enterLobby(browser, link, name) {
   return page;
 }
 
-/** Bets the stake. Where Bold is not offered, it takes the cautious way. @param {Page} page @param {string} way */
-export async function stake(page, way) {
-  await page.locator('#ways [aria-disabled="false"]:visible').first().waitFor();
+/** How long a tap on an offer may take. It leaves time for another within the betting time. */
+const OFFER_MS = 10_000;
+
+/** Bets the stake. Where Bold is not offered, it takes the cautious way. @param {Page} page @param {string} way @returns {Promise<void>} */
+export async function stake(page, way, attempts = 6) {
+  const open = page.locator('#ways [aria-disabled="false"]:visible');
+  await open.first().waitFor();
   const offers = [`#way-${way}`, way === 'contrary' ? '#chase-contrary' : '#way-cautious', '#chase-cautious'];
-  for (const offer of offers) if (await page.locator(offer).isVisible()) return press(page, offer);
+  for (const offer of offers) {
+    if (!(await page.locator(offer).isVisible())) continue;
+    // At the last come-out, a rival's bet can change the offers before the tap.
+    return press(page, offer, { timeout: OFFER_MS }).catch(async (error) => {
+      if (error.name !== 'TimeoutError' || attempts === 1) throw error;
+      if (await open.count()) await stake(page, way, attempts - 1);
+    });
+  }
   assert.fail(`the page does not offer the ${way} way`);
 }
 
