@@ -119,8 +119,8 @@ export class Controls extends EventTarget {
     for (const input of this.#chips)
       [input.checked, input.disabled] = [Number(input.value) === wagers.chip, !wagers.affords(Number(input.value))];
     describe(this.#undo, controls.undo, wagers.undoable);
-    describe(this.#repeat, controls.repeat, wagers.repeatable);
-    describe(this.#press, controls.press, wagers.pressable);
+    describe(this.#repeat, controls.repeat, listOf(wagers.repeatable));
+    describe(this.#press, controls.press, listOf(wagers.pressable));
     mark(this.#down, { 'aria-disabled': String(!removable.length), 'aria-pressed': String(isTakingDown) });
     mark(this.#off, {
       'aria-disabled': String(game.isRolling || !wagers.switchable.length),
@@ -153,8 +153,8 @@ export class Controls extends EventTarget {
   }
 }
 
-/** @param {HTMLElement} button @param {string} action @param {import('../felt/bets.js').Stake[]} stakes */
-function describe(button, action, stakes) {
-  const label = stakes.length ? say(controls.what, { action, bets: listOf(stakes) }) : null;
+/** @param {HTMLElement} button @param {string} action @param {string} what Empty if the tool cannot act. */
+function describe(button, action, what) {
+  const label = what ? `${action}: ${what}` : null;
   mark(button, { 'aria-disabled': String(!label), 'aria-label': label, title: label });
 }

@@ -257,7 +257,7 @@ export class Screen {
     if (this.dice.isTumbling && tool !== 'more') return game.tell(words.status.rolling);
     const wasTakingDown = this.#mode === 'down';
     if (tool === 'go') this.#go();
-    if (tool === 'undo') void (wagers.undoable.length ? wagers.undo() : game.tell(noUndo));
+    if (tool === 'undo') void (wagers.undoable ? wagers.undo() : game.tell(noUndo));
     if (tool === 'repeat') void (wagers.repeatable.length ? wagers.makeAll(wagers.repeatable) : game.tell(noRepeat));
     if (tool === 'press') void (wagers.pressable.length ? wagers.makeAll(wagers.pressable) : game.tell(noPress));
     if (tool === 'off') void wagers.turnAll();

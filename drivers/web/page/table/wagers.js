@@ -18,6 +18,8 @@ import { isLate, plain } from './game.js';
 
 /** @typedef {import('../felt/bets.js').Stake} Stake */
 /** @typedef {import('../../types.js').RollResult} RollResult */
+/** @typedef {import('../../types.js').PlayerView['bets'][number]} Standing */
+/** @typedef {{label: string, bets: string[], undo: () => Promise<unknown>}} Move `bets` are those that it places. */
 
 const FIRST_CHIP = 5;
 /** A move is all in from this share of the chips. Units and commissions often leave a few over. */
@@ -39,8 +41,10 @@ export class Wagers extends EventTarget {
   #pending = new Set();
   /** Bets on their way; `target` is the stake once they are final. @type {{bet: string, target: number}[]} */
   #sent = [];
-  /** This round's moves, oldest first. @type {{stakes: Stake[], done: Promise<boolean[]>}[]} */
+  /** This round's moves, oldest first. @type {Move[]} */
   #moves = [];
+  /** The latest Undo, for which the next one waits. @type {Promise<unknown>} */
+  #undoing = Promise.resolve();
   /** The bets that the latest deciding roll took off the table. @type {Stake[]} */
   #gone = [];
   /** The bets that Press doubles. @type {string[]} */
@@ -212,19 +216,40 @@ export class Wagers extends EventTarget {
     return this.#commit(stakes, message);
   }
 
-  /** Sends a move, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
-  async #commit(stakes, message) {
+  /** Sends bets, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
+  #commit(stakes, message) {
     if (message)
       this.game.confirm(this.game.node.condition.online ? message : say(words.did.unsent, { bets: listOf(stakes) }));
-    const move = { stakes, done: Promise.all(stakes.map((stake) => this.#send(stake))) };
-    this.#moves.push(move);
     this.#latest = stakes.map(({ bet }) => bet);
+    const sending = stakes.map((stake) => this.#send(stake));
     this.dispatchEvent(new Event('placed'));
-    this.game.changed();
-    const done = await move.done;
-    if (!done.includes(true)) this.#moves = this.#moves.filter((other) => other !== move);
-    this.game.changed();
-    return !done.includes(false);
+    return this.#record({ label: listOf(stakes), bets: this.#latest }, stakes, sending, (done) => this.#takeDown(done));
+  }
+
+  /**
+   * Keeps a move for Undo, unless all of it fails. Returns whether all of it is final.
+   *
+   * @template T
+   * @param {{label: string, bets?: string[]}} move
+   * @param {T[]} parts
+   * @param {Promise<unknown>[]} sending Whether each part has become final.
+   * @param {(done: T[]) => Promise<unknown>} reverse
+   */
+  async #record({ label, bets = [] }, parts, sending, reverse) {
+    const { game } = this;
+    const round = this.#round;
+    const outcome = Promise.all(sending).then((areFinal) => parts.filter((_, index) => areFinal[index]));
+    const undo = async () => {
+      const done = await outcome;
+      // After a roll, the chips on a spot may belong to another bet.
+      return game.seat?.round === round ? reverse(done) : game.tell(words.controls.noUndo, true);
+    };
+    this.#moves.push({ label, bets, undo });
+    game.changed();
+    const { length } = await outcome;
+    if (!length) this.#moves = this.#moves.filter((move) => move.undo !== undo);
+    game.changed();
+    return length === parts.length;
   }
 
   /** @param {Stake} stake */
@@ -286,21 +311,16 @@ export class Wagers extends EventTarget {
     return this.#possible(bets.filter((bet) => !this.stake(bet)).map((bet) => ({ bet, amount: this.chip })));
   }
 
-  /** The stakes of Undo. */
+  /** The move that Undo reverses, in words, or an empty string. */
   get undoable() {
-    return (!this.game.isRolling && this.#moves.at(-1)?.stakes) || [];
+    return (!this.game.isRolling && this.#moves.at(-1)?.label) || '';
   }
 
-  /** Takes the latest move back, once it is final. */
-  async undo() {
+  /** Reverses the latest move, once it is final. */
+  undo() {
     const move = this.#moves.pop();
-    if (!move) return;
-    const round = this.game.seat?.round;
+    this.#undoing = this.#undoing.then(move?.undo);
     this.game.changed();
-    const done = await move.done;
-    // After a roll, the chips on that spot may belong to another bet.
-    if (this.game.seat?.round !== round) return this.game.tell(words.controls.noUndo, true);
-    await this.#takeDown(move.stakes.filter((_, index) => done[index]));
   }
 
   /** The bets that can come down, odds first. Side bets are left out: most stay once a roll has counted. */
@@ -315,7 +335,7 @@ export class Wagers extends EventTarget {
 
   /** @param {string} bet */
   #isNew(bet) {
-    return this.#moves.some(({ stakes }) => stakes.some((stake) => stake.bet === bet));
+    return this.#moves.some(({ bets }) => bets.includes(bet));
   }
 
   /** Takes whole bets down, or says why that is not possible. @param {string[]} bets */
@@ -325,24 +345,55 @@ export class Wagers extends EventTarget {
     if (!this.up(bet)) return this.game.tell(say(words.did.notUp, { bet: nameOf(bet) }), true);
     if (isContract(bet, seat?.point ?? null, rules))
       return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
-    this.#moves = this.#moves.filter(({ stakes }) => !stakes.some((stake) => bets.includes(stake.bet)));
     const fresh = bets.filter((bet) => !this.#pending.has(bet));
+    if (!seat || !fresh.length) return;
     for (const bet of fresh) this.#pending.add(bet);
-    await this.#takeDown(fresh.map((bet) => ({ bet, amount: this.up(bet) })));
+    const stakes = fresh.map((bet) => ({ bet, amount: this.up(bet) }));
+    // Odds come down with their bet.
+    const restore = (/** @type {Stake[]} */ done) =>
+      this.#putBack(seat.bets.filter((up) => done.some(({ bet }) => up.bet === bet || up.bet === `odds:${bet}`)));
+    const label = say(words.controls.tookDown, { bets: listOf(stakes) });
+    if (await this.#record({ label }, stakes, stakes.map(this.#remove), restore))
+      this.game.confirm(say(words.did.down, { bets: listOf(stakes) }));
     for (const bet of fresh) this.#pending.delete(bet);
   }
 
+  /** Sends an operation on a bet, for the coming roll. @param {{type: 'take_down', bet: string, amount?: number} | {type: 'set_working', bet: string, on: boolean}} operation */
+  async #act(operation) {
+    const { seat, node } = this.game;
+    if (!node.condition.online) this.game.tell(words.did.notYet);
+    return seat && this.game.act({ ...operation, table: seat.table, round: seat.round });
+  }
+
+  #remove = (/** @type {Stake} */ { bet, amount }) =>
+    this.#act({ type: 'take_down', bet, ...(amount < this.up(bet) && { amount }) });
+
   /** @param {Stake[]} stakes */
   async #takeDown(stakes) {
+    const played = await Promise.all(stakes.map(this.#remove));
+    if (played.length && !played.includes(null)) this.game.confirm(say(words.did.down, { bets: listOf(stakes) }));
+  }
+
+  /** Makes bets again, on or off as they were. @param {Standing[]} bets */
+  async #putBack(bets) {
     const { game } = this;
-    if (!game.seat || !stakes.length) return;
-    const { table, round } = game.seat;
-    const played = await Promise.all(
-      stakes.map(({ bet, amount }) =>
-        game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) }),
-      ),
-    );
-    if (!played.includes(null)) game.confirm(say(words.did.down, { bets: listOf(stakes) }));
+    const round = this.#round;
+    const put = async (/** @type {Standing} */ { bet, amount, working }) => {
+      // Such as Don't pass during a point.
+      if (this.#round !== round || !this.choice(bet) || !(await this.#send({ bet, amount }))) return false;
+      if (game.seat?.bets.some((up) => up.bet === bet && up.working !== working))
+        await this.#act({ type: 'set_working', bet, on: working });
+      return true;
+    };
+    /** @type {Stake[]} */
+    const failed = [];
+    // Odds need their bet first.
+    for (const areOdds of [false, true]) {
+      const group = bets.filter(({ bet }) => bet.startsWith('odds:') === areOdds);
+      await Promise.all(group.map(async (up) => (await put(up)) || failed.push(up)));
+    }
+    if (failed.length) game.tell(say(words.did.notBack, { bets: listOf(failed) }), true);
+    else if (bets.length) game.confirm(say(words.did.back, { bets: listOf(bets) }));
   }
 
   /** The bets that can be turned on and off. */
@@ -361,21 +412,27 @@ export class Wagers extends EventTarget {
     if (!game.seat || game.doing.has('set_working')) return;
     if (game.isRolling || !switchable.length)
       return game.tell(game.isRolling ? words.status.rolling : words.controls.noOff);
-    const { table, round } = game.seat;
-    const played = await Promise.all(
-      switchable.map(({ bet }) => game.act({ type: 'set_working', table, round, bet, on })),
-    );
-    if (!played.includes(null))
+    if (await this.#switch(switchable, on, on ? words.controls.on : words.controls.off))
       game.tell(say(on ? words.did.allOn : words.did.allOff, { n: chips(totalOf(switchable)) }));
   }
 
   /** Turns a bet on or off. @param {string} bet @param {boolean} on */
   async turn(bet, on) {
-    if (!this.game.seat) return;
-    const { table, round } = this.game.seat;
-    await this.game.act(
-      { type: 'set_working', table, round, bet, on },
-      say(on ? words.did.on : words.did.off, { bet: nameOf(bet) }),
-    );
+    const bets = this.switchable.filter((up) => up.bet === bet);
+    const values = { bet: nameOf(bet) };
+    if (bets.length && (await this.#switch(bets, on, say(on ? words.controls.turnedOn : words.controls.turnedOff, values))))
+      this.game.tell(say(on ? words.did.on : words.did.off, values));
+  }
+
+  /** Turns bets on or off, as one move. @param {Standing[]} bets @param {boolean} on @param {string} label */
+  #switch(bets, on, label) {
+    const call = (/** @type {Standing[]} */ bets, /** @type {boolean} */ on) =>
+      bets.map(({ bet }) => this.#act({ type: 'set_working', bet, on }));
+    return this.#record({ label }, bets, call(bets, on), async (done) => {
+      const changed = done.filter(({ working }) => working !== on);
+      const played = await Promise.all(call(changed, !on));
+      if (played.length && !played.includes(null))
+        this.game.tell(say(on ? words.did.allOff : words.did.allOn, { n: chips(totalOf(changed)) }));
+    });
   }
 }
