@@ -7,6 +7,7 @@
 
 import { describeLink, isUsedUp, shareable, shortCode } from '../menu/invite.js';
 import { wishesOf } from '../night/rematch.js';
+import { startNight } from '../night/start.js';
 import { chips, say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
 import { h, put, redraw } from '../ui/dom.js';
@@ -148,6 +149,10 @@ export class HostTools extends EventTarget {
     const isInLobby = game.paused && state.night?.in_lobby;
     const wishes = game.is_open ? '' : wishesOf(this.game);
     const close = () => this.#sheet?.close();
+    const start = () => {
+      close();
+      return startNight(this.game);
+    };
     redraw(
       this.#table,
       [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night, state.night?.tournament, wishes],
@@ -157,7 +162,7 @@ export class HostTools extends EventTarget {
           ? h(
               'div',
               { class: 'row' },
-              isInLobby ? this.#tool('start', undefined, close) : this.#tool(game.paused ? 'resume' : 'pause'),
+              isInLobby ? action(this.#alerts, words.start, start, { class: 'primary' }) : this.#tool(game.paused ? 'resume' : 'pause'),
               game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
             )
           : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),
@@ -280,7 +285,7 @@ export class HostTools extends EventTarget {
     const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
     const request = REQUESTS[tool] ?? { type: tool, player: player?.peer };
     return action(this.#alerts, label, () => this.#use(request, done).then(finish), {
-      class: ['admit', 'rebuy', 'start', 'play_again'].includes(tool) ? 'primary' : null,
+      class: ['admit', 'rebuy', 'play_again'].includes(tool) ? 'primary' : null,
       'aria-label': player && `${label}: ${player.called}`,
     });
   }

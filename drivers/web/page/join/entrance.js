@@ -342,7 +342,9 @@ class Entrance {
 
     const button = say(buttonFor(offer, own.isNamed), { n: chips(offer.chips) });
     if (!node.key.isKept) notes.unshift(h('p', { class: 'warning', id: 'join-unkept' }, words.notKept));
-    const others = [own.exists ? this.#other('skip', words.notNow) : this.#returning(), this.#tv()];
+    const skip = hostLink.isHeld ? words.onlyHost : own.exists && words.notNow;
+    // A request to join leaves an empty account, also if it is declined.
+    const others = [skip && this.#other('skip', skip), !own.balance && this.#returning(), this.#tv()];
     for (;;) {
       const choice = await this.#ask({ asksName: !own.isNamed, button, others, notes });
       if (choice === 'restored') return null;
@@ -409,10 +411,10 @@ class Entrance {
     const inviter = owner ? await describe(node, owner) : null;
     const night = host && !scene ? await node.company.night(host).catch(() => null) : null;
     const lead =
-      night?.is_open === false
-        ? words.over
-        : hostLink.isHeld
-          ? words.hosting
+      hostLink.isHeld
+        ? words.hosting
+        : night?.is_open === false
+          ? words.over
           : inviter?.isNamed && inviter.name !== UNNAMED_HOST
             ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
             : words.invited;

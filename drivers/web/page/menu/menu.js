@@ -53,6 +53,7 @@ export class Menu {
     const button = byId('menu');
     button.append(this.#badge);
     button.addEventListener('click', () => this.open());
+    game.addEventListener('tools', () => this.host.open());
     this.host.addEventListener('change', () => {
       const { pending } = this.host;
       this.#badge.hidden = pending === 0;

@@ -8,7 +8,7 @@
 
 import { hostLink, setTournament } from '../host/host-link.js';
 import { words as closingWords } from '../text/closing.js';
-import { say } from '../text/format.js';
+import { say, sentence } from '../text/format.js';
 import { joinText } from '../text/join.js';
 import { counted } from '../text/social.js';
 import { avatar, isBot } from '../ui/avatar.js';
@@ -17,6 +17,7 @@ import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { action } from '../ui/forms.js';
 import { later, loadStyles } from '../ui/later.js';
 import { pair } from '../ui/pieces.js';
+import { Sheet } from '../ui/sheet.js';
 import { showInvitation } from './invitation.js';
 import { describeTerms } from './terms.js';
 
@@ -31,9 +32,33 @@ const text = {
   goal: 'Top score wins',
   tournament: 'Tournament',
   holders: ['Reigning champion', 'Reigning champions'],
+  empty: {
+    title: 'Start without players?',
+    what: 'Nobody is in the lobby. Those who come after the start join late.',
+    yes: 'Start anyway',
+    no: 'Keep waiting',
+  },
 };
 /** The most holders on the throne. Further ones are listed with the other players. */
 const MAX_HOLDERS = 3;
+
+/** @type {Sheet | undefined} */
+let question;
+
+/** Starts the night. If no person is in the lobby, it asks first. @param {Game} game */
+export async function start(game) {
+  const { night, node, scene } = game;
+  const send = () => hostLink.use({ type: 'start' });
+  const keys = [...(scene?.players ?? []).map(({ key }) => key), ...node.company.arrivals];
+  if (keys.some((key) => !night.isOffline(key) && !isBot(node.company.person(key))))
+    return send().catch((error) => game.tell(sentence(error), true));
+  const sheet = (question ??= new Sheet('empty-lobby', text.empty.title));
+  sheet.open(
+    h('p', {}, text.empty.what),
+    h('button', { type: 'button', class: 'primary', autofocus: true, onclick: () => sheet.close() }, text.empty.no),
+    action(sheet, text.empty.yes, () => send().then(() => sheet.close())),
+  );
+}
 
 export class LobbyView {
   #game;

@@ -7,7 +7,6 @@
  */
 
 import { hostLink } from '../host/host-link.js';
-import { sentence } from '../text/format.js';
 import { words } from '../text/night.js';
 import { byId, h, mark, put } from '../ui/dom.js';
 import { later } from '../ui/later.js';
@@ -26,7 +25,7 @@ export function lobbyStatusOf({ night, seat, isBroke }) {
 }
 
 /** Tells the host's program that everybody is in. @param {Game} game */
-export const startNight = (game) => hostLink.use({ type: 'start' }).catch((error) => game.tell(sentence(error), true));
+export const startNight = async (game) => (await later(() => import('./lobby.js'))).start(game);
 
 export class NightLobby {
   #game;

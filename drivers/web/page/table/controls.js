@@ -28,6 +28,7 @@ const ACTIONS = {
   sit: 'sit',
   sitIn: 'sit',
   start: 'start',
+  hosting: 'tools',
   back: 'back',
   endBreak: 'resume',
   endRest: 'resume',

@@ -112,6 +112,7 @@ class Countdown {
  * * `roll`: the player's `RollResult` of a new roll. `scene.roll` has everybody's.
  * * `found`: the same for a roll from before the page came to the table.
  * * `closed`: the id of the table, which no longer exists.
+ * * `tools`: the host asks for the host's tools.
  * * `tell`: `{words, isBad}`, a message to show for a moment.
  */
 export class Game extends EventTarget {

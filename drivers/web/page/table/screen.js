@@ -280,6 +280,7 @@ export class Screen {
     const { action } = this.controls;
     if (action === 'lobby') surroundings.openLobby();
     else if (action === 'start') void startNight(game);
+    else if (action === 'tools') game.dispatchEvent(new Event('tools'));
     else if (action === 'resume') void endHold(game);
     else if (action === 'rebuy') void surroundings.rebuy.request();
     else if (action === 'sit' || action === 'back') void game.sit();

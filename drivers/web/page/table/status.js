@@ -6,6 +6,7 @@
  * @module
  */
 
+import { hostLink } from '../host/host-link.js';
 import { holdStatusOf } from '../night/hold.js';
 import { positionOf, progressOf } from '../night/rules.js';
 import { lobbyStatusOf } from '../night/start.js';
@@ -123,6 +124,7 @@ export function exceptionOf(game, { seat }, rebuy) {
   // With a point on, a shooter needs no chips to roll for the others.
   const isNeeded = game.isShooter && !seat.away && !seat.cannot_roll && game.others.length > 0;
   if (game.isBroke && !seat.on_table && !isNeeded && !entryOf(game)) {
+    if (hostLink.state && !rebuy.isPossible && !seat.seated) return { sentence: status.hosting, button: 'hosting' };
     if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
     if (rebuy.refusal) return { sentence: rebuy.refusal, button: 'watching' };
     if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };

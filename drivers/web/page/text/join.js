@@ -53,6 +53,7 @@ export const joinText = {
     returning: 'I’ve played here before',
     notMe: 'That’s not me',
     notNow: 'Not now',
+    onlyHost: 'Host without playing',
     inherited: 'This game lists your account from the earlier game “{game}”.',
     inheritedNote:
       'Continue if you expected that game to move here. The players will see who you were. If its host has your spare key, they can use your chips here too.',

@@ -81,6 +81,7 @@ export const menuText = {
     returned:
       'Approved. {name}’s page has two minutes to collect the key. If it shows another code by now, enter that one.',
     table: 'Table',
+    start: 'Everybody’s in',
     closed: 'The table is closing or closed.',
     again: 'Everybody keeps their chips for the next night. With equal chips, you top them up to the largest stack.',
     restart: 'Run “bitcraps host” again for the next night.',
@@ -152,7 +153,6 @@ export const menuText = {
         'The table closes after the seven-out, or now if no hand is under way.',
       ],
       cancel_last_hand: ['Cancel last hand', 'The game goes on.'],
-      start: ['Everybody’s in', 'The night has started.'],
       play_again: ['Play again', 'The lobby is open.'],
       play_equal: ['Play again with equal chips', 'The lobby is open.'],
       renew: ['Renew', 'The link has all its places again, for 12 hours.'],
