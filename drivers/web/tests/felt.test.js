@@ -305,7 +305,7 @@ test('each state says what happens next', () =>
       [scene('point', { shooter: 0 }), 'You have the dice. Still betting: Bert and Dev.', 'Roll', 'roll'],
       [ready, 'Waiting for Anna and Chloe.', 'You’re ready', 'stay'],
       [state('rolling'), 'The dice are rolling.', 'Rolling…', null],
-      [state('paused'), 'Last hand! The host has paused the game. Your bets stay up.', 'Paused', null],
+      [state('paused'), 'Last hand! The game is paused. Your bets stay up.', 'Paused', null],
       [state('away'), 'You’re away, so nobody waits for you. Bet or press “I’m back”.', 'I’m back', 'back'],
       [
         state('watching'),

@@ -106,8 +106,10 @@ export function shareable(node, id, link) {
 
 /** Returns the contents of the menu's invitation sheet. @param {PageNode} node @param {number | null} table @param {import('../../types.js').GameView | null} view */
 export async function invitation(node, table, view) {
-  const terms = view?.invitation && h('p', { class: 'quiet' }, describeLink(view.invitation, leadOf(node.condition)));
-  const group = await joinCode(node);
+  const [group, link] = [await joinCode(node), view?.invitation];
+  // Beside another link, the group link's terms only explain why it is not offered.
+  const isRelevant = link && (group || link.revoked || isUsedUp(link));
+  const terms = isRelevant && h('p', { class: 'quiet' }, describeLink(link, leadOf(node.condition)));
   if (group)
     return [h('p', {}, words.group), shortCode(group.link), ...shareable(node, 'invite-link', group.link), terms];
   if (node.privateTicket()) return [h('p', {}, words.private), terms];

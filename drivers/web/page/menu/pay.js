@@ -12,7 +12,7 @@ import { menuText } from '../text/menu.js';
 import { avatar } from '../ui/avatar.js';
 import { copyable } from '../ui/device.js';
 import { h, tell } from '../ui/dom.js';
-import { execute, field, form } from '../ui/forms.js';
+import { execute, field, form, requireOnline } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
@@ -24,6 +24,7 @@ const words = {
   amount: 'Chips',
   go: 'Send',
   address: 'Your address. Share it to receive chips.',
+  sending: 'Sending…',
   sent: 'Sent {n} chips to {name}.',
   pending: 'The payment to {name} is still on its way. Check your chips before you send it again.',
   anAddress: 'that address',
@@ -42,11 +43,13 @@ const pending = new Set();
 /** A warning if a player could be mistaken for another, or an empty string. @param {string} key */
 export const namesakeWarning = (key) => (hasNamesake(key) ? words.namesake : '');
 
-/** Pays, and returns the confirmation. @param {PageNode} node @param {Person | string} recipient A player or an address. @param {string} amount @param {(message: string) => void} [onDelay] */
+/** Pays, and returns the confirmation. @param {PageNode} node @param {Person | string} recipient A player or an address. @param {string} amount @param {(message: string) => void} onDelay Shows that the payment is not final. */
 export async function pay(node, recipient, amount, onDelay) {
   const [name, id] = typeof recipient === 'string' ? [words.anAddress, recipient] : [recipient.name, recipient.key];
   if (id === node.key.peer || id === node.key.address) throw new Refused('bad_request', words.own);
   if (pending.has(id)) throw new Refused('busy', say(words.pending, { name }));
+  requireOnline(node);
+  onDelay(words.sending);
   pending.add(id);
   try {
     // An address that is made from a key lacks the proof of work that a new account needs.

@@ -32,9 +32,9 @@ export class Rebuy extends EventTarget {
     game.addEventListener('change', () => void this.#read());
   }
 
-  /** Whether the player is a member of the table's game, and so can ask. */
+  /** Whether the player is a member of the table's game whom the host has not removed, and so can ask. */
   get isPossible() {
-    return this.#membership !== null;
+    return this.#membership !== null && !this.game.isRemoved;
   }
 
   /** Whether a request waits for the host. */
@@ -48,6 +48,7 @@ export class Rebuy extends EventTarget {
     return Boolean(
       seat &&
       this.#membership &&
+      this.isPossible &&
       !this.isPending &&
       !this.refusal &&
       seat.balance + seat.on_table <= SHORT * this.#membership.buy_in,

@@ -131,7 +131,8 @@ export class Chat extends EventTarget {
     this.#reactions.hidden = this.#form.hidden;
     this.#bubbles?.hideBubbles(this.#silenced);
     this.#readOnly.hidden = !this.#form.hidden;
-    tell(this.#readOnly, isMuted ? words.chat.muted : words.chat.watching);
+    const isRemoved = scene?.table.hosting?.removed.includes(scene.you.key);
+    tell(this.#readOnly, words.chat[isRemoved ? 'removed' : isMuted ? 'muted' : 'watching']);
     if (this.#sheet.isOpen) this.#draw(lines);
     this.dispatchEvent(new Event('change'));
   }

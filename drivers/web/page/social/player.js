@@ -59,7 +59,7 @@ class PlayerSheet {
       /** @type {Record<string, string>} */ { gift = '' },
       /** @type {HTMLFormElement} */ element,
     ) => {
-      const done = await pay(node, node.company.person(key), gift);
+      const done = await pay(node, node.company.person(key), gift, (message) => this.#sheet.note(message));
       // A second tap then finds nothing to send.
       element.reset();
       this.#game.tell(done);

@@ -6,6 +6,8 @@
  * @module
  */
 
+import { ofGame } from '../ui/stored.js';
+
 /** The time after which a night counts as ordinary. Through a gateway, a request can take a minute to fail. */
 const TIMEOUT_MS = 8000;
 /** The further time for a tournament's parts to load. Without them, the felt still takes the stake. */
@@ -15,6 +17,8 @@ export class Arrival {
   #game;
   /** The table of the latest request. @type {{id: number, isOrdinary: boolean} | null} */
   #asked = null;
+  /** The table at which this browser has last seen a tournament. */
+  #seen = ofGame.get('tournament');
 
   /** @param {import('./game.js').Game} game */
   constructor(game) {
@@ -25,7 +29,12 @@ export class Arrival {
   isKnown() {
     const { id, table, night } = this.#game;
     if (!table) return id === null;
-    if (!table.hosting || night.tournament || night.terms) return true;
+    if (!table.hosting) return true;
+    if (night.tournament || night.terms) {
+      const seen = night.tournament && String(id);
+      if (seen !== this.#seen) ofGame.set('tournament', (this.#seen = seen));
+      return true;
+    }
     if (this.#asked?.id !== table.id) void this.#ask(table.id, table.owner);
     return Boolean(this.#asked?.isOrdinary);
   }
@@ -38,6 +47,8 @@ export class Arrival {
       asked.isOrdinary = true;
       this.#game.changed();
     };
+    // A slow host, or one that is starting again, is no sign that the tournament is over.
+    if (this.#seen === String(id)) return void setTimeout(settle, LOADING_MS);
     const timer = setTimeout(settle, TIMEOUT_MS);
     const terms = await this.#game.node.nightTerms(host).catch(() => null);
     clearTimeout(timer);

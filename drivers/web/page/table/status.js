@@ -115,8 +115,9 @@ export function publicStatusOf(game) {
 /** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {import('../menu/rebuy.js').Rebuy} rebuy @returns {Status | null} */
 export function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
+  // The banner says that the page is reconnecting.
   if (game.isOffline)
-    return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
+    return { sentence: game.node.condition.deceived ? status.unverified : '', button: 'offline' };
   if (game.isRemoved) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused)

@@ -46,8 +46,12 @@ export function clock(ms) {
 /** @param {string} words */
 export const capital = (words) => words.charAt(0).toUpperCase() + words.slice(1);
 
-/** Returns an error's message. @param {unknown} error */
-export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+/** The causes with which the node reports an outage, in words that are meant for programmers. */
+const OUTAGES = ['no_peer', 'no_proof', 'catching_up'];
+
+/** Returns an error's message. @param {any} error */
+export const messageOf = (error) =>
+  OUTAGES.includes(error?.cause?.code) ? text.noServer : error instanceof Error ? error.message : String(error);
 
 /** Returns an error's message as a sentence. @param {unknown} error */
 export const sentence = (error) =>

@@ -9,6 +9,7 @@ export const joinText = {
   copy: 'Copy',
   copied: 'Copied',
   copyByHand: 'Selected: copy it now',
+  notSent: 'Not sent: there is no connection. Try again when it is back.',
   notKnownYet: 'Not known yet whether that went through. Still checking, so don’t repeat it.',
   notKnown: 'That may have gone through. Check your chips and bets before you repeat it.',
   notConfirmed: 'That is not confirmed, so it may still go through.',

@@ -44,6 +44,7 @@ export const words = {
     reactions: { '👍': 'Thumbs up', '🎉': 'Hooray', '🔥': 'Hot', '😂': 'Laugh', '😱': 'Oh no', '🍀': 'Good luck' },
     watching: 'You are watching. Take a seat to join in.',
     muted: 'The host has muted you. You can still read along.',
+    removed: 'The host has removed you from this table.',
     tooLong: 'That message is too long. Make it shorter.',
     tooFast: 'Not so fast! Try again in a few seconds.',
     offline: 'Reconnecting… Your message was not sent.',

@@ -143,7 +143,7 @@ export const words = {
     rollWaits: 'The dice fly as soon as betting ends. Waiting for {who}.',
     away: 'You’re away, so nobody waits for you. Bet or press “I’m back”.',
     removed: 'The host has removed you from this table.',
-    paused: 'The host has paused the game. Your bets stay up.',
+    paused: 'The game is paused. Your bets stay up.',
     closing: 'The table closes once the last bets are decided.',
     lastHand: 'Last hand!',
     halted: 'This page has stopped',
@@ -152,7 +152,7 @@ export const words = {
   /** The main button: its label, and the note below. */
   go: {
     connecting: ['Connecting…', ''],
-    offline: ['Reconnecting…', 'Your bets stay up'],
+    offline: ['Offline', ''],
     noTable: ['Pick a table', ''],
     watching: ['Watching', 'You have no chips'],
     hosting: ['Host tools', ''],
@@ -165,7 +165,7 @@ export const words = {
     isIn: ['You’re in', 'Waiting for the host'],
     start: ['Everybody’s in', 'Start the night'],
     back: ['I’m back', 'You are marked away'],
-    paused: ['Paused', 'Waiting for the host'],
+    paused: ['Paused', ''],
     held: ['Paused', 'Waiting for the players'],
     endBreak: ['End break', 'Play on, for everybody'],
     endRest: ['Play on', 'The table is resting'],

@@ -174,6 +174,7 @@ export class Controller {
     };
     this.#race.own.append(borrow('purse'));
     this.#moment.prepend(borrow('dice'));
+    this.#scene.prepend(borrow('banner'));
     this.#scene.append(borrow('preview'), borrow('notice'));
     this.#ways.card.append(borrow('timer'));
     this.#more.before(borrow('go'));

@@ -75,6 +75,11 @@ export function checkName(typed) {
   return name;
 }
 
+/** Throws without a connection. A node that has halted gives its own reason. @param {import('../node/node.js').PageNode} node */
+export function requireOnline({ condition }) {
+  if (!condition.online && !condition.halted) throw new Refused('unreachable', joinText.notSent);
+}
+
 /**
  * Submits an operation, and rejects unless it becomes final. The code `unknown` means that it may have.
  *
@@ -83,6 +88,8 @@ export function checkName(typed) {
  * @param {(message: string) => void} [onDelay] Shows that the outcome is not known yet.
  */
 export async function execute(node, operation, onDelay) {
+  // A roll's operation expires with it, and a bet may need a seat first. Any other would run whenever the host is back.
+  if (!('round' in operation) && operation.type !== 'sit') requireOnline(node);
   const { outcome } = node.submit(operation);
   const timer = onDelay && node.condition.online ? setTimeout(onDelay, DELAY_MS, joinText.notKnownYet) : undefined;
   try {
