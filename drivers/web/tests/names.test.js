@@ -20,6 +20,17 @@ test('no two players look the same, and nobody passes for you', async () => {
     ['c3', 'player d00000', 'player d00000#c300'],
     ['d0000001', '\u3164', 'player d0000001'],
     ['d0000002', '', 'player d0000002'],
+    ['f1', 'שרה', 'שרה'],
+    ['f2', 'Саша', 'Саша'],
+    ['f3', 'Νίκος', 'Νίκος'],
+    ['f4', 'أحمد', 'أحمد'],
+    ['f5', '민준', '민준'],
+    // Whole names that look like those of another alphabet.
+    ['91', 'Eva', 'Eva#9100'],
+    ['92', '\u0395\u03bd\u03b1', '\u0395\u03bd\u03b1#9200'],
+    ['93', '\u041c\u0435', '\u041c\u0435#9300'],
+    ['94', 'דוד', 'דוד#9400'],
+    ['95', 'דןד', 'דןד#9500'],
     ['e1', 'Host anna', 'Host anna'],
     ['e2', 'Host anna.', 'Host anna.#e200'],
   ];

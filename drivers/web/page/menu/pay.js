@@ -6,7 +6,7 @@
  */
 
 import { Refused } from '../node/node.js';
-import { hasNamesake, lookUp } from '../social/names.js';
+import { hasNamesake, isBank, lookUp } from '../social/names.js';
 import { listNames, say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
 import { avatar } from '../ui/avatar.js';
@@ -85,7 +85,7 @@ export async function openPay(node, members) {
     /** @type {HTMLInputElement} */ (amount.lastElementChild).focus();
   };
   const buttons = people
-    .filter(({ isYou }) => !isYou)
+    .filter(({ isYou, key }) => !isYou && !isBank(key))
     .map((person) =>
       h(
         'button',

@@ -2,8 +2,8 @@
 /**
  * Labels for the players that the page has seen. No two labels look the same.
  *
- * The page has no table of look-alike characters, so only a name in plain Latin letters can go without
- * digits of the key.
+ * Unicode's table of look-alike characters is too large for the page, so only a name in one of a few
+ * alphabets can go without digits of the key.
  *
  * @module
  */
@@ -12,11 +12,17 @@
 const BATCH = 8;
 /** The number of cached players. The one seen longest ago is evicted. */
 const MAX_PLAYERS = 256;
+/** Latin, Cyrillic, Greek, Hebrew, Arabic and Hangul, without accents. */
+const ONE_ALPHABET =
+  /^([a-z][\w .'-]*|[а-яіє][а-яіє .-]*|[α-ω][α-ω .-]*|[א-ת][א-ת .-]*|[\u0621-\u063a\u0641-\u064a ]+|[가-힣 ]+)$/i;
+/** Their letters that look alike, each group after the one that stands for it. */
+const LOOK_ALIKES =
+  'aАаΑα bВЬьΒБ cСс eЕеΕ hНΗ lІіΙιוןا kКкΚκ mМΜ nΝηПпΠπ oОоΟοΘθσςסهة pРрΡρ rгГΓ tТтΤτ uυ vνט wШш xХхΧχ yУуΥγ zΖ лΛ фΦφ єε يىث سش'.split(' ');
 const RESERVED = 'you me host house bank others owner dealer shooter nobody thehost thehouse thebank'
   .split(' ')
   .map(skeleton);
 
-/** `fetched` orders the responses, and is 0 before the first. @type {Map<string, {name: string, skeleton: string, fetched: number}>} */
+/** `look` is empty unless the name is in one alphabet. `fetched` orders the responses, and is 0 before the first. @type {Map<string, {name: string, skeleton: string, look: string, fetched: number}>} */
 const players = new Map();
 /** @type {Map<string, Promise<boolean>>} */
 const pending = new Map();
@@ -55,7 +61,10 @@ export function visible(chosen) {
 /** Stores a player's name. @param {string} key @param {string} chosen */
 function remember(key, chosen) {
   const name = visible(chosen).replace(/[#＃﹟♯⌗⋕⧣⩨]/gu, '#');
-  players.set(key, { name, skeleton: skeleton(name), fetched: ++responses });
+  const plain = unaccented(name).normalize('NFC');
+  const letters = [...plain].map((letter) => LOOK_ALIKES.find((group) => group.includes(letter))?.[0] ?? letter);
+  const look = ONE_ALPHABET.test(plain) ? skeleton(letters.join('')) : '';
+  players.set(key, { name, skeleton: skeleton(name), look, fetched: ++responses });
 }
 
 /** Returns `anna`, `anna#3fa9` if the name could be mistaken, or `player 3fa91c` if there is none. @param {string} key */
@@ -68,14 +77,16 @@ export function label(key) {
   };
   if (!own?.name) return `player ${digits(6)}`;
   const isOrdinary =
-    /^[a-z][\w .'-]*$/i.test(unaccented(own.name)) &&
-    !RESERVED.includes(own.skeleton) &&
-    !/^(player|crapsl)/.test(own.skeleton) &&
+    own.look &&
+    !RESERVED.includes(own.look) &&
+    !/^(player|crapsl)/.test(own.look) &&
     !(/\d/.test(own.name) && /^[\da-flo]{6,}$/.test(own.skeleton));
-  const isShared = others.some(([, other]) => other.skeleton === own.skeleton);
-  const isHostTitle = key === host && /^(Game host$|Host )/.test(own.name);
-  return isOrdinary && (!isShared || isHostTitle) ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
+  const isShared = others.some(([, other]) => other.skeleton === own.skeleton || other.look === own.look);
+  return isOrdinary && (!isShared || isBank(key)) ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
 }
+
+/** Whether this is the host's account under a title, which it has while no person plays with it. @param {string} key */
+export const isBank = (key) => key === host && /^(Game host$|Host )/.test(players.get(key)?.name ?? '');
 
 /** Whether the player is known to have a visible name. @param {string} key */
 export const isNamed = (key) => Boolean(players.get(key)?.name);
@@ -124,7 +135,7 @@ export function stalest(keys, count) {
  */
 export function learn(keys, fetchName) {
   for (const key of keys) {
-    const known = players.get(key) ?? { name: '', skeleton: '', fetched: 0 };
+    const known = players.get(key) ?? { name: '', skeleton: '', look: '', fetched: 0 };
     players.delete(key);
     players.set(key, known);
   }
