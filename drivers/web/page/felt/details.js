@@ -37,6 +37,7 @@ const details = {
   others: 'Also on it',
   amount: 'Chips',
   bet: 'Bet',
+  betRounded: 'Bet {n}',
   down: 'Take down',
   turnOff: 'Turn off',
   turnOn: 'Turn on',
@@ -89,16 +90,18 @@ export class Details {
       'aria-label': details.amount,
       value: wagers.fit(bet, wagers.chip) || wagers.chip,
     });
-    const form = h('form', { class: 'row' }, amount, h('button', { class: 'primary' }, details.bet));
+    const submit = h('button', { class: 'primary' });
+    const form = h('form', { class: 'row' }, amount, submit);
+    const stake = () => this.#stake(bet, amount.valueAsNumber, odds);
     form.addEventListener('submit', async (event) => {
       event.preventDefault();
-      if (await wagers.make([{ bet, amount: amount.valueAsNumber }])) this.#sheet.close();
+      if (await wagers.make([{ bet, amount: stake() }])) this.#sheet.close();
     });
     const down = h('button', { type: 'button', onclick: () => void wagers.down(bet) }, details.down);
     const turn = h('button', { type: 'button', onclick: () => void wagers.turn(bet, !standing()?.working) });
     const update = () => {
       const up = standing();
-      const rows = [...this.#winnings(bet, amount.valueAsNumber, odds), ...this.#facts(bet, odds)];
+      const rows = [...this.#winnings(bet, stake()), ...this.#facts(bet, odds)];
       const said = explain(bet, game.rules, game.seat?.point ?? null);
       const isOpen = Boolean(wagers.fit(bet, 1));
       const isFixed = Boolean(up) && isContract(bet, game.seat?.point ?? null, game.rules);
@@ -122,6 +125,8 @@ export class Details {
         obstacle,
         isFixed ? say(words.did.contract, { bet: nameOf(bet) }) : isOpen || up ? '' : wagers.obstacle(bet),
       );
+      const isRounded = stake() > amount.valueAsNumber;
+      tell(submit, isRounded ? say(details.betRounded, { n: chips(stake()) }) : details.bet);
       tell(turn, up?.working ? details.turnOff : details.turnOn);
       mark(form, { hidden: !isOpen });
       mark(down, { hidden: !up || isFixed });
@@ -162,16 +167,20 @@ export class Details {
     return /^((dont_)?(pass|come)|put)\b/.test(bet) ? say(words.felt.ratio, { a: 1, b: 1 }) : payout(this.game, bet);
   }
 
-  /** The winnings of an amount, rounded as a tap would round it. @param {string} bet @param {number} typed @param {import('../../types.js').OddsView | undefined} odds */
-  #winnings(bet, typed, odds) {
-    const { game, wagers } = this;
+  /** Rounds a typed amount up to one that the bet takes. Returns 0 while its unit is not known. @param {string} bet @param {number} typed @param {import('../../types.js').OddsView | undefined} odds */
+  #stake(bet, typed, odds) {
+    const { wagers } = this;
     const wanted = Number.isSafeInteger(typed) && typed > 0 ? typed : wagers.chip;
     // The engine's odds of a pass odds bet are for a point of 6, whose unit does not fit the others.
     const closed = bet.startsWith('odds:') ? { unit: Number(this.#pays(bet).split(' to ')[1] ?? 1), minimum: 1 } : odds;
     const limits = wagers.choice(bet) ?? closed;
-    if (!limits) return [];
-    const stake = wagers.fit(bet, wanted) || Math.max(Math.ceil(wanted / limits.unit) * limits.unit, limits.minimum);
-    return winnings(bet, stake, game.rules, (point) => this.#pays(bet, point)).map(({ when, stake, least, most }) => [
+    return limits ? Math.max(Math.ceil(wanted / limits.unit) * limits.unit, limits.minimum) : 0;
+  }
+
+  /** @param {string} bet @param {number} stake */
+  #winnings(bet, stake) {
+    if (!stake) return [];
+    return winnings(bet, stake, this.game.rules, (point) => this.#pays(bet, point)).map(({ when, stake, least, most }) => [
       `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
       least < most
         ? say(details.between, { least: chips(least), most: chips(most) })

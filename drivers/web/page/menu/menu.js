@@ -16,6 +16,7 @@ import { byId, h, put, redraw } from '../ui/dom.js';
 import { action, checkName, execute, field, form } from '../ui/forms.js';
 import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
+import { announceIncome } from './income.js';
 import { invitation } from './invite.js';
 import { KeySheet } from './key-sheet.js';
 import { OwnedTables } from './owned.js';
@@ -50,6 +51,7 @@ export class Menu {
     this.#entries = entries;
     this.#key = new KeySheet(game);
     this.#owned = new OwnedTables(game);
+    announceIncome(game, rebuy);
     const button = byId('menu');
     button.append(this.#badge);
     button.addEventListener('click', () => this.open());

@@ -9,11 +9,12 @@
 /** The singular of the words that follow an amount. @type {Record<string, string>} */
 const SINGULAR = { chips: 'chip', 'chips are': 'chip is', 'chips come': 'chip comes', 'chips win': 'chip wins' };
 
-/** Puts values into a sentence. `{n} chips` can become `1 chip`. @param {string} template @param {Record<string, string | number>} values */
+/** Puts values into a sentence. `{n} chips` can become `1 chip`, and `a {n}` `an 8`. @param {string} template @param {Record<string, string | number>} values */
 export const say = (template, values) =>
-  template.replace(/\{(\w+)\}(?: (chips(?: are| come| win)?)\b)?/g, (_, name, noun) => {
+  template.replace(/(\ba )?\{(\w+)\}(?: (chips(?: are| come| win)?)\b)?/g, (_, article, name, noun) => {
     const value = String(values[name] ?? `{${name}}`);
-    return noun ? `${value} ${value === '1' ? SINGULAR[noun] : noun}` : value;
+    const start = article && /^(8|11)$/.test(value) ? 'an ' : (article ?? '');
+    return start + (noun ? `${value} ${value === '1' ? SINGULAR[noun] : noun}` : value);
   });
 
 const numbers = new Intl.NumberFormat('en');
