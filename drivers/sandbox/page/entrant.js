@@ -33,7 +33,7 @@ export class Entrant {
     this.#network = network;
     this.#game = game;
     this.#onStandIn = onStandIn;
-    for (const name of ['pointerdown', 'keydown']) addEventListener(name, () => this.#standIn(false), true);
+    for (const name of ['pointerdown', 'keydown']) addEventListener(name, () => this.takeOver(), true);
     for (const name of ['dice', 'closed']) game.addEventListener(name, () => (this.#since = performance.now()));
     network.addEventListener('control', () => this.#standIn(true));
     network.addEventListener('change', () => this.#play());
@@ -48,6 +48,11 @@ export class Entrant {
     await retry(() => node.claim());
     await this.#game.refresh();
     await Promise.allSettled([this.#game.sit(), execute(node, { type: 'set_name', name: words.name })]);
+  }
+
+  /** Stops playing for the visitor. */
+  takeOver() {
+    this.#standIn(false);
   }
 
   /** @param {boolean} isStandingIn */

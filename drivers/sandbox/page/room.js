@@ -6,8 +6,9 @@
  * @module
  */
 
-import { byId, h, mark, tell } from '../ui/dom.js';
+import { byId, h, mark, put } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
+import { Guard, ignoreDoubleTaps } from '../ui/taps.js';
 import { SPEEDS } from './clock.js';
 import { Panel } from './panel.js';
 import { words } from './text.js';
@@ -39,11 +40,16 @@ export class Room {
   /** @param {import('./network.js').Network} network */
   constructor(network) {
     this.#network = network;
+    const takeOver = h('button', { type: 'button', onclick: () => this.#takeOver() }, text.standingIn);
     this.#phone = this.#frame(text.phone, {
       network,
       isTv: false,
-      onStandIn: (isStandingIn) => tell(this.#note, isStandingIn ? text.standingIn : ''),
+      onStandIn: (isStandingIn) => isStandingIn !== takeOver.isConnected && put(this.#note, isStandingIn && takeOver),
     });
+    // A click that opens or closes the panel can bring the phone under the pointer. Its page would see a first click.
+    const guard = new Guard((isOn) => mark(this.#phone, { 'data-guarded': isOn }));
+    addEventListener('click', () => guard.start(), { capture: true });
+    ignoreDoubleTaps();
     this.#tv = this.#frame(text.tv, { network, isTv: true });
     const header = h('header', { id: 'room-top' }, h('h1', {}, 'BitCraps'), h('p', {}, text.about), this.#switch);
     // The frames have the ordinary page's parts.
@@ -91,6 +97,11 @@ export class Room {
       step('room-crash', text.crash, 0),
       step('room-cheat', text.cheat, 2),
     );
+  }
+
+  #takeOver() {
+    this.#phone.connection.takeOver?.();
+    this.#phone.focus();
   }
 
   get #showsTv() {

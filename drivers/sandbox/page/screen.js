@@ -20,6 +20,7 @@ import { words } from './text.js';
  * @property {import('./network.js').Network} network
  * @property {boolean} isTv
  * @property {(isStandingIn: boolean) => void} [onStandIn] Told whether the page plays for the visitor.
+ * @property {() => void} [takeOver] Stops that. The phone sets it.
  * @property {boolean} [isUsed] Whether a page has started in the frame.
  */
 
@@ -44,7 +45,10 @@ export function showScreen(connection) {
       game.node.nightTerms = async () => structuredClone(network.night);
       game.node.askForRematch = async () => network.askForRematch();
       network.addEventListener('night', () => void game.night.refresh());
-      if (!isTv) await new Entrant(network, game, onStandIn).join();
+      if (isTv) return;
+      const entrant = new Entrant(network, game, onStandIn);
+      connection.takeOver = () => entrant.takeOver();
+      await entrant.join();
     },
   });
 }

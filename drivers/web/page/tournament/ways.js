@@ -120,7 +120,9 @@ export class Ways {
   /** A player who has a part of the stake up, or cannot afford it, needs the felt. @param {Entry} entry */
   #isOffered({ due }) {
     const wagers = this.#wagers;
-    const { seat, isOffline } = wagers.game;
+    const { seat, isOffline, doing } = wagers.game;
+    // The sandbox bets for its visitor without the wagers, and a tap must not add the other side.
+    if (doing.has('bet')) return false;
     if (!due || !seat?.seated || seat.hosting?.paused || isOffline || seat.balance < due) return false;
     return !wagers.stake('pass') && !wagers.stake('dont_pass') && Object.values(BETS).some((bet) => wagers.choice(bet));
   }
