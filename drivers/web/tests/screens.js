@@ -127,6 +127,7 @@ export const centre = (page, selector) =>
 /** Taps a position with a finger, or moves the mouse there and clicks. Nothing is scrolled into view. @param {Page} page @param {string} selector */
 export async function touch(page, selector) {
   if (selector === '#go') await page.locator('#go:is(:not([data-action]), [aria-disabled="false"])').waitFor();
+  if (selector === '#more') await page.locator('#boards').waitFor({ state: 'attached' });
   const point = await centre(page, selector);
   if ((page.viewportSize()?.width ?? 0) < 1000) await singleTap(page, point, () => page.touchscreen.tap(...point));
   else {

@@ -1,16 +1,53 @@
 // @ts-check
 /**
  * "More bets": every bet that has no spot of its own on a phone's felt. It takes the felt's place, so the
- * dice and the chip tray stay in view.
+ * dice and the chip tray stay in view. The first bet does not wait for it to load.
  *
  * @module
  */
 
-import { words } from '../text/table.js';
+import { words as tableWords } from '../text/table.js';
 import { h, mark, put, tabs, tell } from '../ui/dom.js';
 import { BOARDS, diceOf, inOrder, numberOf, placeOf } from './bets.js';
 import { keepTabStop } from './gestures.js';
 import { Spot } from './spot.js';
+
+const words = {
+    label: 'More bets',
+    tabs: /** @type {Record<string, string>} */ ({
+      centre: 'Centre',
+      numbers: 'Numbers',
+      roll: 'Specials',
+      hand: 'Side bets',
+    }),
+    across: 'Across',
+    acrossNote: 'Place every number',
+    inside: 'Inside',
+    insideNote: 'Place 5, 6, 8 and 9',
+    none: 'This table offers none of these bets.',
+    groups: /** @type {Record<string, string>} */ ({
+      hard: 'Hardways',
+      props: 'One roll',
+      buy: 'Buy: true odds, less commission',
+      lay: 'Lay: a 7 first, less commission',
+      big: 'Big 6 and big 8',
+      place_to_lose: 'Place to lose: a 7 first',
+      put: 'Put: a pass bet on the number',
+      yes: 'Yes: the number before a 7',
+      no: 'No: a 7 before the number',
+      behind: 'Odds on come, don’t come and put bets',
+      hop: 'Hops: exactly these dice',
+      split: 'Several numbers at once',
+      group: 'High or low',
+      next: 'This total next',
+      seven: 'All of these before a 7',
+      repeater: 'Again and again before a 7',
+      shooter: 'A long hand',
+      doubles: 'Doubles and points',
+      order: 'The next rolls, in this order',
+      other: 'Other bets',
+    }),
+  };
 
 /** The groups whose heading names the bet, so that a spot needs only its number. */
 const NUMBERED = ['buy', 'lay', 'place_to_lose', 'put', 'yes', 'no', 'next'];
@@ -31,9 +68,9 @@ export class MoreBets {
     this.element = element;
     put(element, h('div', { id: 'boards' }, this.#puck, this.#tabs), this.#panel);
     this.choose = tabs(this.#tabs, {
-      label: words.more.label,
+      label: words.label,
       panel: this.#panel,
-      tabs: Object.entries(words.more.tabs),
+      tabs: Object.entries(words.tabs),
       choose: (board) => {
         this.#board = board;
         if (this.#view) this.show(this.#view);
@@ -63,7 +100,7 @@ export class MoreBets {
     for (const spot of this.#spots) spot.show(view);
     for (const tab of this.#tabs.children)
       mark(tab, { 'data-up': seat.bets.some(({ bet }) => `tab-${placeOf(bet)?.[0]}` === tab.id) });
-    tell(this.#puck, String(seat.point ?? words.stage.off));
+    tell(this.#puck, String(seat.point ?? tableWords.stage.off));
     mark(this.#puck, { 'data-on': seat.point !== null });
   }
 
@@ -87,9 +124,9 @@ export class MoreBets {
         { class: bets.some(diceOf) ? 'cells narrow' : 'cells' },
         ...spots.map(({ element }) => element),
       );
-      return [h('h3', {}, words.more.groups[group]), cells];
+      return [h('h3', {}, words.groups[group]), cells];
     });
-    const { across, acrossNote, inside, insideNote } = words.more;
+    const { across, acrossNote, inside, insideNote } = words;
     const spread = (
       /** @type {string} */ id,
       /** @type {string} */ label,
@@ -112,7 +149,7 @@ export class MoreBets {
           spread('inside', inside, insideNote, [5, 6, 8, 9]),
         ),
       ...groups,
-      !groups.length && h('p', {}, words.more.none),
+      !groups.length && h('p', {}, words.none),
     );
     keepTabStop(this.#panel);
   }

@@ -8,7 +8,6 @@
 
 import { Felt } from '../felt/felt.js';
 import { listen } from '../felt/gestures.js';
-import { MoreBets } from '../felt/more.js';
 import { hostLink } from '../host/host-link.js';
 import { endHold, showHold } from '../night/hold.js';
 import { showGoal } from '../night/goal.js';
@@ -71,7 +70,9 @@ export class Screen {
   isTv = false;
   /** The meaning of the next tap on a spot. @type {'bet' | 'down' | 'explain'} */
   #mode = 'bet';
-  #more = new MoreBets(byId('more-bets'));
+  /** @type {import('../felt/more.js').MoreBets | undefined} */
+  #more;
+  #loadingMore = later(() => import('../felt/more.js')).then(({ MoreBets }) => (this.#more = new MoreBets(byId('more-bets'))));
   #isMoreOpen = false;
   /** @type {import('../felt/details.js').Details | undefined} */
   #details;
@@ -173,7 +174,7 @@ export class Screen {
       down: unlessTv((spot) => this.#takeDown(spot)),
     };
     listen(this.felt.element, actions);
-    listen(this.#more.element, actions);
+    listen(byId('more-bets'), actions);
     wagers.chip = Number(/** @type {HTMLInputElement} */ (byId('tray').querySelector(':checked')).value);
     on(controls, 'chip', (/** @type {number} */ value) => {
       wagers.chip = value;
@@ -262,17 +263,18 @@ export class Screen {
     if (tool === 'press') void (wagers.pressable.length ? wagers.makeAll(wagers.pressable) : game.tell(noPress));
     if (tool === 'off') void wagers.turnAll();
     if (tool === 'down' && !wagers.removable.length) game.tell(noDown);
-    if (tool === 'more') this.#toggleMore();
+    if (tool === 'more') void this.#toggleMore();
     else this.#setMode(tool === 'down' && !wasTakingDown && wagers.removable.length ? 'down' : 'bet');
   }
 
-  #toggleMore() {
+  async #toggleMore() {
+    const more = await this.#loadingMore;
     this.#isMoreOpen = !this.#isMoreOpen && Boolean(this.game.seat);
     // A large screen already shows the centre bets.
-    if (this.#isMoreOpen) this.#more.choose(byId('centre').offsetParent ? 'numbers' : 'centre');
+    if (this.#isMoreOpen) more.choose(byId('centre').offsetParent ? 'numbers' : 'centre');
     this.#drawAll(false);
     if (this.#isMoreOpen)
-      /** @type {HTMLElement} */ (this.#more.element.querySelector('[aria-selected="true"]')).focus();
+      /** @type {HTMLElement} */ (more.element.querySelector('[aria-selected="true"]')).focus();
   }
 
   #go() {
@@ -355,8 +357,8 @@ export class Screen {
     const view = { game, wagers, isTv, isSimple, hinted, roll: roll?.round === this.#dimmedRound ? null : roll };
     const isMoreOpen = this.#isMoreOpen && !isTv;
     mark(this.felt.element, { hidden: isMoreOpen, inert: isTv });
-    mark(this.#more.element, { hidden: !isMoreOpen });
-    if (isMoreOpen) this.#more.show(view);
+    mark(byId('more-bets'), { hidden: !isMoreOpen });
+    if (isMoreOpen) this.#more?.show(view);
     this.felt.show(view);
     this.rail.show({ ...view, roll });
     showStage(game, dice, isTv);
@@ -417,7 +419,7 @@ export class Screen {
     this.#unsettledRound = 0;
     const net = isTv ? Object.values(roll.results).reduce((sum, result) => sum + result.net, 0) : roll.own.net;
     if (net) this.surroundings.sound.play(net > 0 ? 'win' : 'lose');
-    const spot = (/** @type {string} */ bet) => this.felt.find(bet) ?? this.#more.find(bet);
+    const spot = (/** @type {string} */ bet) => this.felt.find(bet) ?? this.#more?.find(bet);
     this.#flights?.settle(roll, this.game.scene?.players ?? [], { spot, seat: (key) => this.rail.find(key), isTv });
   }
 }

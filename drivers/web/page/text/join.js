@@ -122,28 +122,6 @@ export const joinText = {
   },
 
   recovery: {
-    title: 'Get your chips back',
-    how: 'New phone, new browser or new address? The host can give you your chips back.',
-    standalone:
-      'The host has no spare keys for this address, or this browser is too old for them. Use the return link or the 24 words that you saved.',
-    name: 'The name you played under',
-    fullLabel: 'If others have your name, type it as the table shows it, such as Maya#1234.',
-    ask: 'Ask the host',
-    unknown: 'The host has no spare key for “{name}”. Check the spelling, or use your return link or 24 words.',
-    other: 'Use a return link or 24 words',
-    paste: 'Return link or 24 words',
-    use: 'Use this key',
-    installed: 'For an installed node’s key, stop the node and run “bitcraps key export”.',
-    notReturnLink:
-      'That is not a return link. Yours is in the menu of your old browser, under More › Key and recovery.',
-    badWords: 'Those words are not a key. {why}',
-    known: '{name} has played here before. Is that you?',
-    which: 'Several players have that name. Which one are you?',
-    mine: 'I’m {name}: get my {n} chips back',
-    namesake: 'No, I’m new here',
-    showCode: 'Show this code to the host to play on as {name}.',
-    hostEnters: 'The host enters it under “Host tools”, or types:',
-    waiting: 'Waiting for the host…',
     wrongKey: 'The host’s computer sent somebody else’s key.',
     unnamed: 'player {id}',
     playAs: 'Play as {name} with {n} chips',
