@@ -222,3 +222,26 @@ test('nobody is told to wait for a player who is waiting for them', () =>
     await show(page, { ...staked, awaited: [CHLOE] });
     await says(page, '#go', 'Waiting for Chloe');
   }));
+
+test('each way has the colour of its camp', () =>
+  screens.open(at(0), { size }, async (page) => {
+    await page.locator('#way-bold[aria-disabled="false"]').waitFor();
+    const colours = await page
+      .locator('#ways button:visible')
+      .evaluateAll((all) => all.map((button) => getComputedStyle(button).backgroundColor));
+    const [pass, dont] = ['rgb(98, 208, 255)', 'rgb(255, 157, 107)'];
+    assert.deepEqual(colours, [pass, pass, dont]);
+  }));
+
+test('the smallest phone says once that it is reconnecting, below the scores', () =>
+  screens.open(at(1), { size: { width: 320, height: 568 } }, async (page) => {
+    await reach(page, at(1));
+    await show(page, at(1, { status: { online: false } }));
+    await says(page, '#go', 'Offline');
+    await shoot(page, 'phone-offline');
+    const words = await page.evaluate(visibleWords);
+    assert.equal(words.filter((word) => word.startsWith('Reconnecting')).length, 1);
+    const [race, banner] = await Promise.all(['#race', '#banner'].map((id) => page.locator(id).boundingBox()));
+    assert.ok(race && banner && race.y + race.height <= banner.y);
+    assert.deepEqual(await faultsOf(page), []);
+  }));

@@ -180,6 +180,7 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   await button(host, 'Decline: Carl').click();
   await shows(carl, 'didn’t let you in');
   await carl.reload();
+  await button(carl, 'I’ve played here before').waitFor();
   await button(carl, 'Ask to join').click();
   await shows(carl, 'Waiting for the host');
   await carl.reload();

@@ -89,6 +89,54 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
     await does([], ['pass_dice']);
   }));
 
+test('Undo reverses "All off" and take-downs, a bet before its odds, and names a bet that is closed', () =>
+  screens.open(scene('point'), { size: SIZES.phone }, async (page) => {
+    const latest = await messages(page);
+    const undoes = async (/** @type {string[]} */ steps) => {
+      for (const step of steps) await touch(page, step);
+      await sent(page);
+      await touch(page, '#undo');
+      return sent(page);
+    };
+    await touch(page, spot('field'));
+    assert.deepEqual(
+      await undoes(['#off']),
+      ['place:6', 'place:8', 'odds:come:10', 'hard:8'].map((bet) => `set_working ${bet} true`),
+    );
+    assert.deepEqual(await undoes(['#down', '#go']), [
+      'bet field 5',
+      'bet place:6 12',
+      'bet place:8 12',
+      'bet hard:8 1',
+      'bet odds:pass 20',
+      'bet odds:come:10 10',
+    ]);
+    await show(page, scene('point', { players: [{ name: 'Maya', bets: { dont_pass: 15 } }, ...FRIENDS.slice(1)] }));
+    assert.deepEqual(await undoes(['#down', spot('dont_pass')]), []);
+    assert.equal(await latest(), 'Could not be bet again: 15 on Don’t pass.');
+    assert.deepEqual(await undoes([]), ['take_down field']);
+  }));
+
+test('an exact amount is bet as it is previewed', () =>
+  screens.open(scene('point'), { size: SIZES.laptop }, async (page) => {
+    await page.locator(spot('place:6')).click({ button: 'right' });
+    await page.locator('#details input').fill('10');
+    await page.locator('#details', { hasText: '12 chips win14' }).waitFor();
+    await button(page, 'Bet 12').click();
+    assert.deepEqual(await sent(page), ['bet place:6 12']);
+  }));
+
+test('a rise of the balance is announced, unless the table explains it', () =>
+  screens.open(scene('point'), { size: SIZES.small }, async (page) => {
+    const latest = await messages(page);
+    await page.locator('#menu-badge').waitFor({ state: 'attached' });
+    await show(page, scene('point', { seat: { balance: 596 } }));
+    assert.equal(await latest(), 'You received 50 chips.');
+    await show(page, scene('point', { seat: { balance: 601, on_table: 70 } }));
+    await show(page, scene('point', { round: 8, seat: { balance: 615, on_table: 70 } }));
+    assert.equal(await latest(), 'You received 50 chips.');
+  }));
+
 test('a tool is shown only while it applies, or has the focus', () =>
   screens.open(scene('comeout'), { size: SIZES.small }, async (page) => {
     const shown = () =>
@@ -148,7 +196,7 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
         return document.elementFromPoint(x + width / 2, y + height / 2) === line;
       }),
     );
-    assert.deepEqual(await sent(page), ['set_working place:8 false', 'bet place:8 7']);
+    assert.deepEqual(await sent(page), ['set_working place:8 false', 'bet place:8 12']);
     await audit(page);
     await page.keyboard.press('Escape');
 

@@ -25,6 +25,13 @@ test('a sentence depends on the cause, and falls back to the message', () => {
   assert.equal(plain('not now', { code: 'unknown' }), 'Not now.');
 });
 
+test('8 and 11 take "an"', () => {
+  assert.deepEqual(
+    [6, 8, 11].map((n) => say('after a {n} or a 7', { n })),
+    ['after a 6 or a 7', 'after an 8 or a 7', 'after an 11 or a 7'],
+  );
+});
+
 test('one chip is singular', () => {
   const said = [1, 11].map((n) => say(words.go.clear[1] ?? '', { n }));
   assert.deepEqual(said, ['1 chip comes back', '11 chips come back']);

@@ -142,6 +142,45 @@ test('a narrow window shows the phone, with the TV and the validators one tap aw
   assert.equal(await page.locator('#panel-sheet').isVisible(), false);
 });
 
+test('a double click that opens the panel does not reach the phone, and neither does a click on its note', async () => {
+  const page = await arrive(browser, site.link, WIDE);
+  const phone = await screenOf(page, 'phone');
+  await phone.locator(WAY).waitFor();
+  const presses = await phone.evaluateHandle(() => {
+    const presses = { count: 0 };
+    addEventListener('pointerdown', () => (presses.count += 1), true);
+    return presses;
+  });
+  await page.locator('#room-cheat').dblclick();
+  await shows(page, '#room-note', 'Playing for you');
+  await shoot(page, 'room-note');
+  const [note, header] = [await page.locator('#room-note').boundingBox(), await phone.locator('#top').boundingBox()];
+  assert.ok(note && header && note.y >= header.y + header.height);
+  await page.locator('#room-note button').click();
+  await page.locator('#room-note:empty').waitFor({ state: 'attached' });
+  assert.equal(await presses.evaluate(({ count }) => count), 0);
+});
+
+test('a phone on its side shows all three bets', async () => {
+  const size = { width: 844, height: 340 };
+  const page = await arrive(browser, site.link, size);
+  const phone = await screenOf(page, 'phone');
+  await phone.locator(WAY).waitFor();
+  await shoot(page, 'room-sideways');
+  const buttons = [
+    ...(await phone.locator('#ways button:visible').all()),
+    ...(await page.locator('#room-top button').all()),
+  ];
+  assert.equal(buttons.length, 5);
+  for (const button of buttons) {
+    const box = await button.boundingBox();
+    assert.ok(
+      box && box.x >= 0 && box.x + box.width <= size.width && box.y + box.height <= size.height,
+      JSON.stringify(box),
+    );
+  }
+});
+
 test('the panel leads to the open table, and so does a server that forbids frames', async () => {
   const page = await arrive(browser, site.link, WIDE);
   await press(page, '#strip');

@@ -180,14 +180,16 @@ export class Details {
   /** @param {string} bet @param {number} stake */
   #winnings(bet, stake) {
     if (!stake) return [];
-    return winnings(bet, stake, this.game.rules, (point) => this.#pays(bet, point)).map(({ when, stake, least, most }) => [
-      `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
-      least < most
-        ? say(details.between, { least: chips(least), most: chips(most) })
-        : most
-          ? chips(most)
-          : details.returned,
-    ]);
+    return winnings(bet, stake, this.game.rules, (point) => this.#pays(bet, point)).map(
+      ({ when, stake, least, most }) => [
+        `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
+        least < most
+          ? say(details.between, { least: chips(least), most: chips(most) })
+          : most
+            ? chips(most)
+            : details.returned,
+      ],
+    );
   }
 
   /** @param {string} bet @param {import('../../types.js').OddsView | undefined} odds */

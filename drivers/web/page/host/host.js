@@ -162,7 +162,9 @@ export class HostTools extends EventTarget {
           ? h(
               'div',
               { class: 'row' },
-              isInLobby ? action(this.#alerts, words.start, start, { class: 'primary' }) : this.#tool(game.paused ? 'resume' : 'pause'),
+              isInLobby
+                ? action(this.#alerts, words.start, start, { class: 'primary' })
+                : this.#tool(game.paused ? 'resume' : 'pause'),
               game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
             )
           : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),

@@ -410,14 +410,13 @@ class Entrance {
       );
     const inviter = owner ? await describe(node, owner) : null;
     const night = host && !scene ? await node.company.night(host).catch(() => null) : null;
-    const lead =
-      hostLink.isHeld
-        ? words.hosting
-        : night?.is_open === false
-          ? words.over
-          : inviter?.isNamed && inviter.name !== UNNAMED_HOST
-            ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
-            : words.invited;
+    const lead = hostLink.isHeld
+      ? words.hosting
+      : night?.is_open === false
+        ? words.over
+        : inviter?.isNamed && inviter.name !== UNNAMED_HOST
+          ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
+          : words.invited;
     this.screen.describe({
       lead,
       // The host's page may take the name of the bank's account.

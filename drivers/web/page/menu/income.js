@@ -13,7 +13,8 @@ import { chips, say } from '../text/format.js';
 const RECEIVED = 'You received {n} chips.';
 
 /** The facts that change whenever the table pays the player or returns a bet. @param {Game} game */
-const stateOf = ({ seat }) => seat && JSON.stringify([seat.player, seat.table, seat.round, seat.rolling, seat.on_table]);
+const stateOf = ({ seat }) =>
+  seat && JSON.stringify([seat.player, seat.table, seat.round, seat.rolling, seat.on_table]);
 
 /** @param {Game} game @param {import('./rebuy.js').Rebuy} rebuy */
 export function announceIncome(game, rebuy) {

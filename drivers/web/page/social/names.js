@@ -17,7 +17,9 @@ const ONE_ALPHABET =
   /^([a-z][\w .'-]*|[а-яіє][а-яіє .-]*|[α-ω][α-ω .-]*|[א-ת][א-ת .-]*|[\u0621-\u063a\u0641-\u064a ]+|[가-힣 ]+)$/i;
 /** Their letters that look alike, each group after the one that stands for it. */
 const LOOK_ALIKES =
-  'aАаΑα bВЬьΒБ cСс eЕеΕ hНΗ lІіΙιוןا kКкΚκ mМΜ nΝηПпΠπ oОоΟοΘθσςסهة pРрΡρ rгГΓ tТтΤτ uυ vνט wШш xХхΧχ yУуΥγ zΖ лΛ фΦφ єε يىث سش'.split(' ');
+  'aАаΑα bВЬьΒБ cСс eЕеΕ hНΗ lІіΙιוןا kКкΚκ mМΜ nΝηПпΠπ oОоΟοΘθσςסهة pРрΡρ rгГΓ tТтΤτ uυ vνט wШш xХхΧχ yУуΥγ zΖ лΛ фΦφ єε يىث سش'.split(
+    ' ',
+  );
 const RESERVED = 'you me host house bank others owner dealer shooter nobody thehost thehouse thebank'
   .split(' ')
   .map(skeleton);

@@ -28,7 +28,7 @@ export class Arrival {
   /** Whether `game.night.tournament` can be believed. The first call at a table starts the request. */
   isKnown() {
     const { id, table, night } = this.#game;
-    if (!table) return id === null;
+    if (!table) return id === null || Boolean(night.tournament);
     if (!table.hosting) return true;
     if (night.tournament || night.terms) {
       const seen = night.tournament && String(id);

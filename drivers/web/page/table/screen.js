@@ -72,7 +72,9 @@ export class Screen {
   #mode = 'bet';
   /** @type {import('../felt/more.js').MoreBets | undefined} */
   #more;
-  #loadingMore = later(() => import('../felt/more.js')).then(({ MoreBets }) => (this.#more = new MoreBets(byId('more-bets'))));
+  #loadingMore = later(() => import('../felt/more.js')).then(
+    ({ MoreBets }) => (this.#more = new MoreBets(byId('more-bets'))),
+  );
   #isMoreOpen = false;
   /** @type {import('../felt/details.js').Details | undefined} */
   #details;
@@ -304,7 +306,8 @@ export class Screen {
   /** Whether the page lacks the kind of night, or a tournament's controller, which it then loads. */
   #isPending() {
     if (this.isTv) return false;
-    if (!this.game.night.tournament) return !this.arrival.isKnown();
+    if (!this.arrival.isKnown()) return true;
+    if (!this.game.night.tournament) return false;
     if (this.#controller === undefined) void this.#loadController();
     return !this.#controller;
   }

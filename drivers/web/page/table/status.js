@@ -116,8 +116,7 @@ export function publicStatusOf(game) {
 export function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
   // The banner says that the page is reconnecting.
-  if (game.isOffline)
-    return { sentence: game.node.condition.deceived ? status.unverified : '', button: 'offline' };
+  if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : '', button: 'offline' };
   if (game.isRemoved) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused)

@@ -420,7 +420,10 @@ export class Wagers extends EventTarget {
   async turn(bet, on) {
     const bets = this.switchable.filter((up) => up.bet === bet);
     const values = { bet: nameOf(bet) };
-    if (bets.length && (await this.#switch(bets, on, say(on ? words.controls.turnedOn : words.controls.turnedOff, values))))
+    if (
+      bets.length &&
+      (await this.#switch(bets, on, say(on ? words.controls.turnedOn : words.controls.turnedOff, values)))
+    )
       this.game.tell(say(on ? words.did.on : words.did.off, values));
   }
 
