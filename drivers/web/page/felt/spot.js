@@ -11,7 +11,6 @@ import { words } from '../text/table.js';
 import { h, mark, redraw, tell } from '../ui/dom.js';
 import { chip, crowd, marker, pair, short } from '../ui/pieces.js';
 import { diceOf, nameOf, printedRatio, stemOf } from './bets.js';
-import { showStakes } from './stakes.js';
 
 /**
  * Everything that spots show.
@@ -68,6 +67,9 @@ function shortPayout(game, bet) {
 }
 
 export class Spot {
+  /** Set by the TV view, which loads later. @type {typeof import('./stakes.js').showStakes | undefined} */
+  static showStakes;
+
   #note = h('small');
   /** Everything on the spot as one phrase, for screen readers. */
   #spoken = h('span', { class: 'heard' });
@@ -125,7 +127,7 @@ export class Spot {
       ({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)),
     );
     this.#showChips(own);
-    if (!isTv || !showStakes(this.#friends, friends, covers)) this.#showMarkers(friends);
+    if (!isTv || !Spot.showStakes?.(this.#friends, friends, covers)) this.#showMarkers(friends);
     this.#showResult(view);
     const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
     const isUnused = !own.length && !friends.length && !element.matches('[data-result], :focus');

@@ -8,6 +8,8 @@
  */
 
 import { numbersOf } from '../felt/bets.js';
+import { Spot } from '../felt/spot.js';
+import { showStakes } from '../felt/stakes.js';
 import { askForTv, wantsTv } from '../join/address.js';
 import { describeLink, joinCode, qrCode } from '../menu/invite.js';
 import { describeTerms } from '../night/terms.js';
@@ -80,6 +82,7 @@ export class Tv {
     this.members = members;
     this.dice = dice;
     this.sound = sound;
+    Spot.showStakes = showStakes;
     this.#arrival = new Arrival(game);
     this.#highlights = new Highlights(game, dice);
     this.#show = new Show(game, dice, sound);
