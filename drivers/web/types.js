@@ -197,6 +197,43 @@
  */
 
 /**
+ * The house rules that the page prints or explains. Ratios look like `7:6`.
+ *
+ * @typedef {object} Rules
+ * @property {boolean} [crapless]
+ * @property {'two' | 'three' | 'twelve' | 'none'} [bar]
+ * @property {{two: string, twelve: string, five_for_nine: boolean}} [field]
+ * @property {Record<string, string>} [odds]
+ * @property {Record<string, any>} [sides]
+ * @property {{when: 'on_win' | 'upfront'}} [vig]
+ * @property {number} [window_ms]
+ * @property {number} [shooter_ms]
+ */
+
+/**
+ * The core's terms of a new bet (`src/quote.rs`).
+ *
+ * @typedef {object} Quote
+ * @property {string} pays Such as `7 to 6`.
+ * @property {number} unit
+ * @property {boolean} has_vig
+ * @property {boolean} works Whether it is on for the next roll, unless the player turns it on or off.
+ * @property {boolean} stays Whether it stays up after a win.
+ * @property {number[]} totals Those on which it or a share of it can win, or which a side bet counts.
+ * @property {(number | null)[]} nets The stake's net result for each roll, indexed like a scene's `preview`. It is
+ *   `null` if the roll does not decide the bet, and for a side bet.
+ * @property {number[]} prizes The stake's profits on a side bet, in the order of its pay table.
+ */
+
+/**
+ * The part of a game that a quote needs.
+ *
+ * @typedef {object} Quoter
+ * @property {{tool: (call: {tool: string} & Record<string, unknown>) => any}} node
+ * @property {Rules} rules
+ */
+
+/**
  * A network that has stopped finalizing blocks.
  *
  * @typedef {object} Stall
@@ -219,6 +256,8 @@
  * @property {number[]} [preview] The player's net result if the next roll is `die1` and `die2`, at index
  *   `(die1 - 1) * 6 + (die2 - 1)`. It is empty if the player has no bets, and absent with an older module.
  * @property {{pass: number[], dont_pass: number[]}} needs The totals on which each line wins on the next roll.
+ * @property {string[]} contracts The player's bets that cannot come down.
+ * @property {string[]} callable The player's bets that can be turned on and off.
  * @property {Stall | null} stall
  * @property {boolean} stuck Whether the roll in progress has waited unusually long for its dice.
  */

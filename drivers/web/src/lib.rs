@@ -28,6 +28,7 @@ mod joining;
 mod night;
 mod page;
 mod preview;
+mod quote;
 mod request;
 mod routes;
 #[cfg(target_arch = "wasm32")]

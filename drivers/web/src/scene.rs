@@ -32,6 +32,10 @@ pub(crate) struct Scene {
     /// See [`preview`].
     preview: Vec<i64>,
     needs: Needs,
+    /// The player's bets that cannot come down.
+    contracts: Vec<String>,
+    /// The player's bets that can be called on and off.
+    callable: Vec<String>,
 }
 
 /// The totals on which each line wins on the next roll.
@@ -84,11 +88,26 @@ impl Scene {
         let preview = preview(&entry.table, Player(player.0));
         let [pass, dont_pass] =
             [Bet::Pass, Bet::DontPass].map(|line| winning_totals(&entry.table, line));
+        let needs = Needs { pass, dont_pass };
+        let (contracts, callable) = contracts_and_callable(&entry.table, Player(player.0));
         let (at, names) = (next(header.height, header.time), Vec::new());
         let sight = Sight { id, entry: *entry, player, account, at, insecure_dealer, names };
         let seat = sight.with_clock(bridge.unix_ms()).view(roll.as_ref().map(|it| it.own.clone()));
-        Ok(Self { seat, table, awaited, stuck, roll, preview, needs: Needs { pass, dont_pass } })
+        Ok(Self { seat, table, awaited, stuck, roll, preview, needs, contracts, callable })
     }
+}
+
+fn contracts_and_callable(table: &Table, player: Player) -> (Vec<String>, Vec<String>) {
+    let (mut contracts, mut callable) = (Vec::new(), Vec::new());
+    for (_, bet, _) in table.bets().filter(|(owner, ..)| *owner == player) {
+        if table.is_contract(player, bet) {
+            contracts.push(bet.to_string());
+        }
+        if table.is_callable(bet) {
+            callable.push(bet.to_string());
+        }
+    }
+    (contracts, callable)
 }
 
 /// Whether a table's roll has waited for its dice far longer than it takes to collect their shares.

@@ -1,5 +1,5 @@
 //! Stateless functions for the page's script: the messages of key copies and of a gateway's
-//! handshake, addresses, QR codes and tickets.
+//! handshake, addresses, QR codes, tickets and the terms of bets.
 //! Browsers withhold their own cryptography from pages that are served over plain HTTP.
 
 use alloc::string::{String, ToString as _};
@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use bitcraps_api::key_copy::{Deposit, Recipient};
 use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 use bitcraps_api::{RequestError, hex, phrase, unhex};
+use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{List, Text};
@@ -16,6 +17,7 @@ use qrcodegen_no_heap::{QrCode, QrCodeEcc, Version};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::quote::quote;
 use crate::routes::{describe, relay_proof, routes};
 use crate::setup::{Server, bad, read_ticket};
 
@@ -51,6 +53,8 @@ enum Tool {
     Routes { text: String },
     /// Answers a gateway's challenge.
     RelayProof { seed: String, challenge: String },
+    /// Returns the terms of a bet; see [`quote`].
+    Quote { rules: Value, bet: String, point: u8, stake: u64 },
 }
 
 /// Runs the stateless function that the JSON in `call` describes.
@@ -75,6 +79,9 @@ pub fn call_tool(call: &[u8]) -> Result<Value, RequestError> {
         }
         Tool::Address { peer } => {
             json!(Address { peer: PeerId(bytes(&peer)?), proof: ProofOfWork(0) }.to_string())
+        }
+        Tool::Quote { rules, bet, point, stake } => {
+            quote(rules, &bet, point, Chips(stake)).ok_or_else(|| bad("unknown bet or rules"))?
         }
         Tool::Qr { text } => json!(qr_rows(&text)?),
         Tool::Ticket { server, keys, gateways, nodes } => {

@@ -8,11 +8,15 @@ import { test } from 'node:test';
 import { explain, winnings } from '../page/felt/explain.js';
 import { HandCounter } from '../page/table/hand.js';
 import { PROGRAM } from './network.js';
+import { core } from './rules.js';
 import { scene } from './scenes.js';
 
-/** @typedef {{bet: string, unit: number, pays: string}} Choice */
+/** @typedef {{bet: string, unit: number}} Choice */
 
 const FACES = [1, 2, 3, 4, 5, 6].flatMap((a) => [1, 2, 3, 4, 5, 6].filter((b) => a <= b).map((b) => [a, b]));
+
+/** @param {import('../page/felt/bets.js').Rules} rules */
+const gameOf = (rules) => ({ node: core, rules });
 
 test('every bet of every table is explained, in a way of its own', () => {
   for (const phase of /** @type {const} */ (['comeout', 'point', 'crapless'])) {
@@ -22,13 +26,15 @@ test('every bet of every table is explained, in a way of its own', () => {
       ...seat.closed.flatMap((/** @type {any} */ { bets }) => bets),
     ];
     for (const bet of [...offered, 'come:4', 'dont_come:10']) {
-      const { wins, loses, notes } = explain(bet, table.rules, seat.point) ?? assert.fail(bet);
+      const { wins, loses, notes } = explain(gameOf(table.rules), bet, seat.point) ?? assert.fail(bet);
       assert.doesNotMatch([wins, loses, ...notes].join(' '), /undefined|NaN|Infinity| {2}/, bet);
       assert.notEqual(wins, loses, bet);
+      const cases = winnings(gameOf(table.rules), bet, seat.point, 60);
+      assert.ok(cases.length && cases.every(({ least, most }) => Number.isInteger(least) && least <= most), bet);
     }
   }
   const { rules } = scene('comeout').table;
-  assert.deepEqual(explain('dont_pass', { ...rules, bar: 'two' }, null), {
+  assert.deepEqual(explain(gameOf({ ...rules, bar: 'two' }), 'dont_pass', null), {
     wins: 'If the come-out roll is 3 or 12. Later, if a 7 is rolled before the point.',
     loses: 'If the come-out roll is 7 or 11. Later, if the point is rolled again before a 7.',
     notes: [
@@ -37,15 +43,46 @@ test('every bet of every table is explained, in a way of its own', () => {
     ],
   });
   assert.equal(
-    explain('come', { ...rules, crapless: true }, 4)?.wins,
+    explain(gameOf({ ...rules, crapless: true }), 'come', 4)?.wins,
     'If the next roll is 7. Later, if its number is rolled again before a 7.',
   );
   assert.deepEqual(
-    winnings('fire', 2, rules, () => '').map(({ when, most }) => [when, most]),
+    winnings(gameOf(rules), 'fire', null, 2).map(({ when, most }) => [when, most]),
     [
       ['4 points', 48],
       ['5 points', 498],
       ['6 points', 1998],
+    ],
+  );
+});
+
+test('explanations follow the house rules', () => {
+  const { rules } = scene('comeout').table;
+  const world = (/** @type {string} */ ratio) =>
+    explain(gameOf({ ...rules, props: { ...rules.props, any_seven: ratio } }), 'world', null);
+  assert.deepEqual(world('3:1')?.notes, ['A 7 returns part of your chips.']);
+  assert.deepEqual(world('4:1')?.notes, ['A 7 returns your chips.']);
+  assert.equal(world('5:1')?.wins, 'If the next roll is 2, 3, 11 or 12, or any 7.');
+  assert.equal(
+    explain(gameOf({ ...rules, field: { ...rules.field, five_for_nine: true } }), 'field', null)?.wins,
+    'If the next roll is 2, 3, 4, 5, 10, 11 or 12.',
+  );
+  const replay = {
+    ...rules.sides.replay,
+    four_ten: { 3: '100:1' },
+    five_nine: { 3: '50:1', 4: '70:1' },
+    six_eight: { 4: '5:2' },
+  };
+  assert.deepEqual(
+    winnings(gameOf({ ...rules, sides: { ...rules.sides, replay } }), 'replay', null, 2).map(({ when, most }) => [
+      when,
+      most,
+    ]),
+    [
+      ['4 or 10, 3 times', 200],
+      ['5 or 9, 3 times', 100],
+      ['5 or 9, 4 times', 140],
+      ['6 or 8, 4 times', 5],
     ],
   );
 });
@@ -88,13 +125,13 @@ test('the winning totals and amounts are those that the engine pays, under any c
       .map((choice) => ({ ...choice, amount: Math.ceil(53 / choice.unit) * choice.unit }));
     const stakes = tried.map(({ bet, amount }) => ({ bet, amount }));
     const paid = FACES.flatMap((dice) => play(rules, stakes, dice).map(([bet, net]) => ({ bet, net, dice })));
-    for (const { bet, amount, pays } of tried) {
+    for (const { bet, amount } of tried) {
       const wins = paid.filter((win) => win.bet === bet);
-      const [nets, cases] = [wins.map(({ net }) => net), winnings(bet, amount, rules, () => pays)];
+      const [nets, cases] = [wins.map(({ net }) => net), winnings(gameOf(rules), bet, 9, amount)];
       const shown = cases.flatMap(({ least, most }) => [least, most]);
       assert.deepEqual([bet, Math.min(...shown), Math.max(...shown)], [bet, Math.min(...nets), Math.max(...nets)]);
 
-      const sentence = explain(bet, rules, 9)?.wins.replace(/ before .*| Later.*/, '') ?? '';
+      const sentence = explain(gameOf(rules), bet, 9)?.wins.replace(/ before .*| Later.*/, '') ?? '';
       const named = /show/.test(sentence)
         ? [...sentence.matchAll(/(\d)(?:-| and )(\d)/g)].map(([, a, b]) => Number(a) + Number(b))
         : sentence.match(/\d+/g)?.map(Number);

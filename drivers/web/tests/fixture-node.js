@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Replaces the page's node in tests of the screen. It answers from `window.answers` (see `scenes.js`),
- * and records the operations that the page sends. The rules of a night are those of the real `node.wasm`.
+ * and records the operations that the page sends. The rules of bets and nights are those of the real `node.wasm`.
  *
  * @module
  */
@@ -133,9 +133,9 @@ export class PageNode extends EventTarget {
     this.dispatchEvent(new CustomEvent('event', { detail: { type: 'said', table, from, text } }));
   }
 
-  /** @param {{tool: string, peer: string}} call Only `address` and `qr` are supported. */
+  /** @param {{tool: string, peer: string}} call Only `address`, `qr` and `quote` are supported. */
   tool(call) {
-    return call.tool === 'qr' ? this.#core.tool(call) : `address of ${call.peer}`;
+    return ['qr', 'quote'].includes(call.tool) ? this.#core.tool(call) : `address of ${call.peer}`;
   }
 
   async isLinkOpen() {

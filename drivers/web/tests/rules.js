@@ -10,4 +10,5 @@ import { useRulesOf } from '../page/night/rules.js';
 import { Core } from '../page/node/core.js';
 import { pathOf } from './source.js';
 
-useRulesOf(await Core.of(await WebAssembly.compile(await readFile(pathOf('built/node.wasm')))));
+export const core = await Core.of(await WebAssembly.compile(await readFile(pathOf('built/node.wasm'))));
+useRulesOf(core);

@@ -8,7 +8,7 @@
 
 import { readFileSync } from 'node:fs';
 
-/** @typedef {{status: any, seat: any, table: any, roll: any, preview?: number[], needs?: any, awaited: string[], names: Record<string, string>, game?: any, night?: any, terms?: any, report?: any, rolls?: Record<number, any>}} Answers */
+/** @typedef {{status: any, seat: any, table: any, roll: any, preview?: number[], needs?: any, contracts: string[], callable: string[], awaited: string[], names: Record<string, string>, game?: any, night?: any, terms?: any, report?: any, rolls?: Record<number, any>}} Answers */
 /** @typedef {{name: string, bets?: Record<string, number>, ready?: boolean}} Player */
 /** @typedef {Record<string, Record<string, number>>} Nets The net result of each decided bet, by player name. */
 
@@ -102,6 +102,7 @@ export function scene(
     Object.entries(bets).map(([bet, amount]) => ({ player: key, bet, amount, working: true })),
   );
   const own = bets.filter(({ player }) => player === keyOf(0));
+  const ownBets = (/** @type {RegExp} */ names) => own.map(({ bet }) => bet).filter((bet) => names.test(bet));
   const shared = {
     name: 'Kitchen',
     round,
@@ -124,6 +125,8 @@ export function scene(
     names: Object.fromEntries(all.map(({ name }, index) => [keyOf(index), name])),
     awaited: seated.filter(({ key, ready }) => !ready && key !== keyOf(shooter)).map(({ key }) => key),
     roll: null,
+    contracts: ownBets(phase === 'point' ? /^(pass$|come:)/ : /^come:/),
+    callable: ownBets(/^(place|buy|lay|hard|odds:(dont_)?come):/),
     preview: own.length ? previewOf(Math.ceil((own[0]?.amount ?? 0) / 10)) : [],
     table: {
       ...table,

@@ -9,8 +9,8 @@
 //! `side_bets` tracks those that span several rolls. [`Rules`] holds the house rules and pay
 //! tables. [`Table`] accepts bets and rolls, `settle` computes payouts, `reserve` the bank's
 //! required reserve, and [`odds`] the house edge of every bet. [`hand`] plays a scripted hand,
-//! [`RollResult`] summarizes a settled roll for one player, and [`spoken`] parses bets and amounts
-//! typed by users.
+//! [`Quote`] says what a bet would win, [`RollResult`] summarizes a settled roll for one player,
+//! and [`spoken`] parses bets and amounts typed by users.
 
 mod bet;
 mod call;
@@ -23,6 +23,7 @@ mod layout;
 pub(crate) mod model;
 pub mod odds;
 mod pays;
+mod quote;
 mod ratio;
 mod refusal;
 mod reserve;
@@ -49,6 +50,7 @@ pub use pays::{
     Field, Fire, Hardways, Hops, Ladder, Muggsy, PerNumber, Props, Repeat, Rounding, Sides,
     TwiceAsHard, TwiceOn, Vig, VigWhen,
 };
+pub use quote::Quote;
 pub use ratio::{Ratio, RatioError};
 pub use refusal::TableError;
 pub use result::{BetResult, MovedBet, RollResult};

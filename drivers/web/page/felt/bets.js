@@ -8,37 +8,17 @@
 
 import { chips, say, text } from '../text/format.js';
 
-/**
- * The house rules that the page prints or explains. Ratios look like `7:6`.
- *
- * @typedef {object} Rules
- * @property {boolean} [crapless]
- * @property {'two' | 'three' | 'twelve' | 'none'} [bar]
- * @property {{two: string, twelve: string, five_for_nine: boolean}} [field]
- * @property {Record<string, string>} [odds]
- * @property {Record<string, string>} [place]
- * @property {Record<string, string>} [hardways]
- * @property {Record<string, string>} [props]
- * @property {Record<string, any>} [sides]
- * @property {{when: 'on_win' | 'upfront', rate: string, rounding: string, minimum: number}} [vig]
- * @property {Record<string, boolean>} [works_on_come_out]
- * @property {Record<string, boolean>} [stays_after_win]
- * @property {boolean} [put_is_contract]
- * @property {number} [window_ms]
- * @property {number} [shooter_ms]
- */
-
+/** @typedef {import('../../types.js').Rules} Rules */
 /** @typedef {{bet: string, amount: number}} Stake */
 
-/** Whether a player may turn a bet on or off. @param {string} bet */
-export const canBeCalled = (bet) =>
-  /^(place|place_to_lose|buy|lay|hard|yes|no|odds:(come|dont_come|put)):|^big[68]$/.test(bet);
-
-/** Whether a line bet must stay up until it is decided. @param {string} bet @param {number | null} point @param {Rules} rules */
-export const isContract = (bet, point, rules) =>
-  (bet === 'pass' && point !== null) ||
-  bet.startsWith('come:') ||
-  (bet.startsWith('put:') && Boolean(rules.put_is_contract));
+/**
+ * Asks the core for the terms of a bet. The limits are left out, because JavaScript has rounded the largest.
+ *
+ * @param {import('../../types.js').Quoter} game @param {string} bet @param {number | null} [point]
+ * @returns {import('../../types.js').Quote}
+ */
+export const quoteOf = ({ node, rules }, bet, point, stake = 0) =>
+  node.tool({ tool: 'quote', rules: { ...rules, limits: undefined }, bet, point: point ?? 0, stake });
 
 /** Compares names so that `place:10` comes after `place:9`. */
 export const inOrder = new Intl.Collator('en', { numeric: true }).compare;
@@ -79,22 +59,6 @@ export const PROPS = ['two', 'boxcars', 'three', 'yo', 'any7', 'any_craps', 'hor
 /** The key of a number in the per-number rules. @param {number} number */
 export const pairOf = (number) =>
   ['', 'six_eight', 'five_nine', 'four_ten', 'three_eleven', 'two_twelve'][Math.abs(number - 7)] ?? '';
-
-/** @type {Record<string, string>} */
-const PROP_RULES = {
-  any7: 'any_seven',
-  any_craps: 'any_craps',
-  two: 'two_twelve',
-  boxcars: 'two_twelve',
-  three: 'three_eleven',
-  yo: 'three_eleven',
-};
-
-/** The ratio that the main felt prints for a bet. It is known even while the bet is closed. @param {string} bet @param {Rules} rules */
-export function printedRatio(bet, rules) {
-  const perNumber = { place: rules.place, hard: rules.hardways }[stemOf(bet)];
-  return perNumber?.[pairOf(Number(numberOf(bet)))] ?? rules.props?.[PROP_RULES[bet] ?? ''];
-}
 
 /** The numbers that can be the point. @param {Rules} rules */
 export const numbersOf = ({ crapless }) => (crapless ? [2, 3, 4, 5, 6, 8, 9, 10, 11, 12] : [4, 5, 6, 8, 9, 10]);

@@ -11,9 +11,9 @@ import { capital, chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { h, mark, redraw, tell } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
-import { canBeCalled, isContract, nameOf, numberOf } from './bets.js';
+import { nameOf, quoteOf } from './bets.js';
 import { explain, winnings } from './explain.js';
-import { payout, trueOdds } from './spot.js';
+import { payout } from './spot.js';
 
 const details = {
   wins: 'Wins',
@@ -102,9 +102,9 @@ export class Details {
     const update = () => {
       const up = standing();
       const rows = [...this.#winnings(bet, stake()), ...this.#facts(bet, odds)];
-      const said = explain(bet, game.rules, game.seat?.point ?? null);
+      const said = explain(game, bet, game.seat?.point ?? null);
       const isOpen = Boolean(wagers.fit(bet, 1));
-      const isFixed = Boolean(up) && isContract(bet, game.seat?.point ?? null, game.rules);
+      const isFixed = Boolean(game.scene?.contracts.includes(bet));
       redraw(help, said ?? odds?.help ?? '', () =>
         said
           ? [
@@ -130,7 +130,7 @@ export class Details {
       tell(turn, up?.working ? details.turnOff : details.turnOn);
       mark(form, { hidden: !isOpen });
       mark(down, { hidden: !up || isFixed });
-      mark(turn, { hidden: !up || !canBeCalled(bet) });
+      mark(turn, { hidden: !game.scene?.callable.includes(bet) });
     };
     this.#updates.push(update);
     amount.addEventListener('input', update);
@@ -160,19 +160,12 @@ export class Details {
     return id === null ? undefined : (await node.odds(id, bet).catch(() => [])).find((odds) => odds.bet === bet);
   }
 
-  /** The engine's payout, also while the bet is closed. @param {string} bet @param {number} [point] */
-  #pays(bet, point) {
-    const number = point ?? (bet.startsWith('odds:') && Number(numberOf(bet)));
-    if (number) return trueOdds(number, bet.includes('dont_'));
-    return /^((dont_)?(pass|come)|put)\b/.test(bet) ? say(words.felt.ratio, { a: 1, b: 1 }) : payout(this.game, bet);
-  }
-
   /** Rounds a typed amount up to one that the bet takes. Returns 0 while its unit is not known. @param {string} bet @param {number} typed @param {import('../../types.js').OddsView | undefined} odds */
   #stake(bet, typed, odds) {
-    const { wagers } = this;
+    const { game, wagers } = this;
     const wanted = Number.isSafeInteger(typed) && typed > 0 ? typed : wagers.chip;
     // The engine's odds of a pass odds bet are for a point of 6, whose unit does not fit the others.
-    const closed = bet.startsWith('odds:') ? { unit: Number(this.#pays(bet).split(' to ')[1] ?? 1), minimum: 1 } : odds;
+    const closed = bet.startsWith('odds:') ? { unit: quoteOf(game, bet, game.seat?.point).unit, minimum: 1 } : odds;
     const limits = wagers.choice(bet) ?? closed;
     return limits ? Math.max(Math.ceil(wanted / limits.unit) * limits.unit, limits.minimum) : 0;
   }
@@ -180,16 +173,14 @@ export class Details {
   /** @param {string} bet @param {number} stake */
   #winnings(bet, stake) {
     if (!stake) return [];
-    return winnings(bet, stake, this.game.rules, (point) => this.#pays(bet, point)).map(
-      ({ when, stake, least, most }) => [
-        `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
-        least < most
-          ? say(details.between, { least: chips(least), most: chips(most) })
-          : most
-            ? chips(most)
-            : details.returned,
-      ],
-    );
+    return winnings(this.game, bet, this.game.seat?.point ?? null, stake).map(({ when, stake, least, most }) => [
+      `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
+      least < most
+        ? say(details.between, { least: chips(least), most: chips(most) })
+        : most
+          ? chips(most)
+          : details.returned,
+    ]);
   }
 
   /** @param {string} bet @param {import('../../types.js').OddsView | undefined} odds */
@@ -205,7 +196,7 @@ export class Details {
         bets.filter((one) => one.bet === bet).map(({ amount }) => `${name} ${chips(amount)}`),
       );
     const rows = [
-      [details.pays, capital(this.#pays(bet))],
+      [details.pays, capital(payout(game, bet))],
       [
         edge.startsWith('-') ? details.yourEdge : details.edge,
         edge && (Number(edge) ? say(details.percent, { n: edge.replace('-', '') }) : details.none),

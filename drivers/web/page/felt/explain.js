@@ -1,67 +1,24 @@
 // @ts-check
 /**
  * Says in plain words when a bet wins and loses under a table's rules, and what a stake would win. All
- * ratios come from the engine: from the table's rules, or from its list of open bets.
+ * totals and amounts come from the core's quotes, and the scores of pay tables from the table's rules.
  *
  * @module
  */
 
-import { numberOf, numbersOf, pairOf, stemOf } from './bets.js';
+import { numberOf, numbersOf, pairOf, quoteOf, stemOf } from './bets.js';
 
 /** @typedef {import('./bets.js').Rules} Rules */
+/** @typedef {import('../../types.js').Quote} Quote */
+/** @typedef {import('../../types.js').Quoter} Quoter */
 /** @typedef {{wins: string, loses: string, notes: string[]}} Explanation */
 /** @typedef {Record<string, string>} Ladder Ratios by the score from which they apply. */
 
-const CRAPS = [2, 3, 12];
-const HORN = [2, 3, 11, 12];
-const LOW = [2, 3, 4, 5, 6];
-const HIGH = [8, 9, 10, 11, 12];
-const POINTS = [4, 5, 6, 8, 9, 10];
-const BARRED = { two: 2, three: 3, twelve: 12, none: 0 };
-const HARD_DOUBLES = '2-2, 3-3, 4-4 or 5-5';
-
-/** The totals on which a one-roll bet wins, by its name or family. @type {Record<string, number[]>} */
-const ONE_ROLL = {
-  any7: [7],
-  hop_sevens: [7],
-  any_craps: CRAPS,
-  three_way: CRAPS,
-  two: [2],
-  three: [3],
-  yo: [11],
-  boxcars: [12],
-  hi_lo: [2, 12],
-  c_and_e: HORN,
-  horn: HORN,
-  horn_high: HORN,
-  world: HORN,
-  under7: LOW,
-  low: LOW,
-  over7: HIGH,
-  high: HIGH,
-  'fielders:1': [2, 3, 4],
-  'fielders:2': [4, 9, 10],
-  'fielders:3': [10, 11, 12],
-};
-
-/** The totals that a side bet must collect before a 7. @type {Record<string, number[]>} */
-const COLLECTED = { small: LOW, tall: HIGH, all: [...LOW, ...HIGH], flaming_four: HORN, sizzling_six: POINTS };
-
-/** The key of a family in `works_on_come_out` and `stays_after_win`. @type {Record<string, string>} */
-const SWITCHES = {
-  place: 'place',
-  place_to_lose: 'place',
-  buy: 'buy',
-  lay: 'lay',
-  hard: 'hardways',
-  big6: 'big',
-  big8: 'big',
-  yes: 'yes_no',
-  no: 'yes_no',
-  'odds:come': 'come_odds',
-  'odds:dont_come': 'dont_come_odds',
-  'odds:put': 'put_odds',
-};
+/** The stake that is quoted for an explanation. It splits into the shares of any bet, and no win is rounded to 0. */
+const STAKE = 60_000;
+const TOTALS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
+/** The points of a standard table, which are those that side bets count. */
+const POINTS = numbersOf({});
 
 /** What a side bet with a pay table counts. @type {Record<string, string>} */
 const SCORES = {
@@ -73,8 +30,8 @@ const SCORES = {
   hot_roller: 'numbers',
 };
 
-/** @param {number[]} totals @param {string} [word] */
-const list = (totals, word = 'or') => totals.join(', ').replace(/, (\d+)$/, ` ${word} $1`);
+/** @param {(number | string)[]} items @param {string} [word] */
+const list = (items, word = 'or') => items.join(', ').replace(/, ([\d-]+)$/, ` ${word} $1`);
 
 /** `a 6` or `an 8`. @param {number} total */
 const a = (total) => `${total === 8 || total === 11 ? 'an' : 'a'} ${total}`;
@@ -82,18 +39,28 @@ const a = (total) => `${total === 8 || total === 11 ? 'an' : 'a'} ${total}`;
 /** @param {number} n */
 const times = (n) => ['', 'once', 'twice'][n] ?? `${n} times`;
 
-/** The terms of a ratio such as `7:6` or `7 to 6`. @param {string} ratio */
-const termsOf = (ratio) => /** @type {[number, number]} */ (ratio.split(/:| to /).map(Number));
-
 /** The lowest score that wins. @param {Ladder} ladder */
-const lowest = (ladder) => Object.entries(ladder).find(([, ratio]) => termsOf(ratio)[0] > 0)?.[0] ?? '';
+const lowest = (ladder) => Object.entries(ladder).find(([, ratio]) => Number.parseInt(ratio) > 0)?.[0] ?? '';
+
+/** The net result of a total, for a bet that treats all its ways alike. `NaN` if it stays undecided. @param {Quote} quote @param {number} total */
+const netOn = ({ nets }, total) => nets[(Math.floor(total / 2) - 1) * 6 + Math.ceil(total / 2) - 1] ?? NaN;
+
+/** The pairs of faces that win, other than a 7, such as `2-2`. @param {Quote} quote */
+const winningFaces = ({ nets }) =>
+  nets.flatMap((net, index) => {
+    const [low, high] = [Math.floor(index / 6) + 1, (index % 6) + 1];
+    return low <= high && low + high !== 7 && (net ?? 0) > 0 ? [`${low}-${high}`] : [];
+  });
 
 /** @param {string} wins @param {string} loses @param {(string | false | undefined)[]} notes @returns {Explanation} */
 const explanation = (wins, loses, ...notes) => ({ wins, loses, notes: notes.flatMap((note) => note || []) });
 
-/** Returns `null` for a bet that the page does not know. @param {string} bet @param {Rules} rules @param {number | null} point @returns {Explanation | null} */
-export function explain(bet, rules, point) {
-  return lineBet(bet, rules, point) ?? numberBet(bet, rules) ?? oneRollBet(bet, rules) ?? sideBet(bet, rules);
+/** Returns `null` for a side bet that the page has no words for. @param {Quoter} game @param {string} bet @param {number | null} point @returns {Explanation | null} */
+export function explain(game, bet, point) {
+  const quote = quoteOf(game, bet, null, STAKE);
+  if (/^((odds:)?(dont_)?pass|(dont_)?come)$/.test(bet)) return lineBet(bet, quote, point);
+  if (quote.prizes.length) return sideBet(bet, quote, game.rules);
+  return quote.nets.includes(null) ? numberBet(bet, quote, game.rules) : oneRollBet(bet, quote);
 }
 
 /** A bet that a number or a 7 decides. @param {number} n @param {boolean} isDont @param {(string | false | undefined)[]} notes */
@@ -102,9 +69,8 @@ function race(n, isDont, ...notes) {
   return isDont ? explanation(seven, number, ...notes) : explanation(number, seven, ...notes);
 }
 
-/** @param {string} bet @param {Rules} rules @param {number | null} point */
-function lineBet(bet, { crapless, bar = 'twelve' }, point) {
-  if (!/^((odds:)?(dont_)?pass|(dont_)?come)$/.test(bet)) return null;
+/** @param {string} bet @param {Quote} quote With the puck off. @param {number | null} point */
+function lineBet(bet, quote, point) {
   const [isDont, isCome] = [bet.includes('dont_'), bet.endsWith('come')];
   if (bet.startsWith('odds:')) {
     const note = `Odds are extra chips behind your ${isDont ? 'don’t pass' : 'pass line'} bet, once there is a point. The bank has no advantage on them.`;
@@ -118,39 +84,31 @@ function lineBet(bet, { crapless, bar = 'twelve' }, point) {
   const other = isCome
     ? 'Any other total becomes its number, and the chips move to that box.'
     : 'The come-out is the roll while the puck is OFF. Any other total becomes the point.';
-  const natural = `If ${first} is ${crapless ? '7' : '7 or 11'}. Later, ${again}`;
-  if (!isDont)
-    return explanation(
-      natural,
-      crapless ? `Never on ${first}. Later, ${seven}` : `If ${first} is ${list(CRAPS)}. Later, ${seven}`,
-      other,
-    );
-  const tie = BARRED[bar];
+  const losing = TOTALS.filter((total) => netOn(quote, total) < 0);
+  const tie = TOTALS.find((total) => netOn(quote, total) === 0);
   return explanation(
-    `If ${first} is ${list(CRAPS.filter((total) => total !== tie))}. Later, ${seven}`,
-    natural,
-    tie > 0 && `A ${tie} on ${first} returns your chips.`,
+    `If ${first} is ${list(quote.totals)}. Later, ${isDont ? seven : again}`,
+    `${losing.length ? `If ${first} is ${list(losing)}` : `Never on ${first}`}. Later, ${isDont ? again : seven}`,
+    tie !== undefined && `A ${tie} on ${first} returns your chips.`,
     other,
   );
 }
 
-/** @param {string} bet @param {Rules} rules */
-function numberBet(bet, rules) {
+/** @param {string} bet @param {Quote} quote With the puck off. @param {Rules} rules */
+function numberBet(bet, quote, rules) {
   const family = stemOf(bet) || bet;
-  const key = SWITCHES[family] ?? '';
-  if (!key && !['come', 'dont_come', 'put'].includes(family)) return null;
   const n = Number(/\d+$/.exec(bet)?.[0]);
   const isOdds = family.startsWith('odds:');
   const notes = [
     isOdds &&
       `Odds are extra chips behind your ${family.slice('odds:'.length).replace('dont_', 'don’t ')} bet on ${n}. The bank has no advantage on them.`,
-    rules.stays_after_win?.[key] && 'After a win, your bet stays up.',
-    rules.works_on_come_out?.[key] === false &&
+    quote.stays && 'After a win, your bet stays up.',
+    !quote.works &&
       `While the puck is OFF, ${isOdds ? `a 7 or ${a(n)} returns them` : 'it neither wins nor loses'}, unless you turn ${isOdds ? 'them' : 'it'} on.`,
-    hasCommission(bet) &&
+    quote.has_vig &&
       `The winnings below are after the bank’s commission${rules.vig?.when === 'upfront' ? ', which you pay when you bet' : ''}.`,
   ];
-  if (family !== 'hard') return race(n, /dont_come|^(place_to_lose|lay|no)$/.test(family), ...notes);
+  if (family !== 'hard') return race(n, quote.totals.includes(7), ...notes);
   return explanation(
     `If the dice show ${n / 2} and ${n / 2} before the bet loses.`,
     `On a 7, or on ${a(n)} that is not a double.`,
@@ -158,33 +116,30 @@ function numberBet(bet, rules) {
   );
 }
 
-/** @param {string} bet @param {Rules} rules */
-function oneRollBet(bet, { field, props }) {
+/** @param {string} bet @param {Quote} quote */
+function oneRollBet(bet, quote) {
   const family = stemOf(bet) || bet;
-  const fieldTotals = [2, 3, 4, field?.five_for_nine ? 5 : 9, 10, 11, 12];
-  const totals =
-    bet === 'field' ? fieldTotals : family === 'next' ? [Number(numberOf(bet))] : (ONE_ROLL[bet] ?? ONE_ROLL[family]);
-  const dice = {
-    hop: numberOf(bet).replace('-', ' and '),
-    buffalo: HARD_DOUBLES,
-    buffalo_yo: `${HARD_DOUBLES}, or 5-6`,
-  }[family];
-  if (!totals && !dice) return null;
-  const wins = totals ? `If the next roll is ${list(totals)}` : `If the next roll shows ${dice}`;
-  if (bet !== 'world' && bet !== 'buffalo') {
+  // A share on 7, among other totals, may win no more than the other shares lose.
+  const hasSevenShare = quote.totals.length > 1 && quote.totals.includes(7);
+  const wins =
+    family === 'hop'
+      ? `If the next roll shows ${numberOf(bet).replace('-', ' and ')}`
+      : bet.startsWith('buffalo')
+        ? `If the next roll shows ${list(winningFaces(quote))}`
+        : `If the next roll is ${list(quote.totals.filter((total) => !hasSevenShare || total !== 7))}`;
+  if (!hasSevenShare) {
     return explanation(
       `${wins}.`,
       'On any other roll.',
       family === 'horn_high' && `Two fifths of your chips are on ${numberOf(bet)}.`,
     );
   }
-  // A fifth of these bets is on any seven, so 4 to 1 makes up for the other four fifths.
-  const [over, under] = termsOf(props?.any_seven ?? '4:1');
-  if (over > 4 * under) return explanation(`${wins}, or any 7.`, 'On any other roll.');
+  const onSeven = netOn(quote, 7);
+  if (onSeven > 0) return explanation(`${wins}, or any 7.`, 'On any other roll.');
   return explanation(
     `${wins}.`,
     'On any other roll but a 7.',
-    `A 7 returns ${over < 4 * under ? 'part of ' : ''}your chips.`,
+    `A 7 returns ${onSeven < 0 ? 'part of ' : ''}your chips.`,
   );
 }
 
@@ -192,8 +147,8 @@ function oneRollBet(bet, { field, props }) {
 const sideTerms = (bet, { sides = {} }) =>
   stemOf(bet) === 'repeater' ? sides.repeater?.[pairOf(Number(numberOf(bet)))] : sides[bet.replace(':', '_')];
 
-/** @param {string} bet @param {Rules} rules */
-function sideBet(bet, rules) {
+/** @param {string} bet @param {Quote} quote @param {Rules} rules */
+function sideBet(bet, { totals }, rules) {
   const terms = sideTerms(bet, rules);
   if (!terms) return null;
   const fixed = 'This bet counts the rolls after you make it, and cannot come down after the first one.';
@@ -203,15 +158,18 @@ function sideBet(bet, rules) {
     explanation(`If ${what} in this hand.`, loses, 'A hand ends when a 7 is rolled before the point.', fixed);
   const sequence = (/** @type {string} */ what) =>
     explanation(`If the come-out roll ${what}.`, 'As soon as a roll breaks that order.', fixed);
-  const collected = COLLECTED[bet];
-  if (collected) return beforeSeven(`${list(collected, 'and')} are all rolled`);
   if (bet.startsWith('repeater')) {
-    const n = Number(numberOf(bet));
-    return beforeSeven(
-      `${stemOf(bet) === 'repeater' ? a(n) : `a ${list([[2, 12], [3, 11], HORN][n - 1] ?? [])}`} is rolled ${times(terms.times)}`,
-    );
+    const counted = stemOf(bet) === 'repeater' ? a(Number(numberOf(bet))) : `a ${list(totals)}`;
+    return beforeSeven(`${counted} is rolled ${times(terms.times)}`);
   }
+  const doubles = list(totals.map((total) => `${total / 2}-${total / 2}`));
   switch (bet) {
+    case 'small':
+    case 'tall':
+    case 'all':
+    case 'flaming_four':
+    case 'sizzling_six':
+      return beforeSeven(`${list(totals, 'and')} are all rolled`);
     case 'hot_hand':
       return beforeSeven(`at least ${lowest(terms)} different totals are rolled`);
     case 'different_doubles':
@@ -225,8 +183,8 @@ function sideBet(bet, rules) {
         terms.on === 'one_double'
           ? 'the same double is rolled twice'
           : terms.on === 'one_hardway'
-            ? `the same one of ${HARD_DOUBLES} is rolled twice`
-            : `two rolls show ${HARD_DOUBLES}`,
+            ? `the same one of ${doubles} is rolled twice`
+            : `two rolls show ${doubles}`,
       );
     case 'fire':
       return inHand(`at least ${lowest(terms.pays)} different points are set and then rolled again`);
@@ -254,58 +212,51 @@ function sideBet(bet, rules) {
   }
 }
 
-/** @param {string} bet */
-const hasCommission = (bet) => /^(buy|lay):/.test(bet);
-
-/**
- * The net win of a stake at a ratio, rounded as `Terms::paid` and `Vig::on` in the engine do.
- *
- * @param {string} bet @param {number} stake @param {string} ratio @param {Rules} rules
- */
-function profit(bet, stake, ratio, { vig }) {
-  const [over, under] = termsOf(ratio);
-  const win = Number((BigInt(stake) * BigInt(over)) / BigInt(under));
-  if (!vig || !hasCommission(bet)) return win;
-  const [rate, per] = termsOf(vig.rate);
-  const share = (bet.startsWith('buy:') ? stake : win) * rate;
-  const bias = { up: per - 1, nearest: Math.floor(per / 2) }[vig.rounding] ?? 0;
-  const commission = Math.max(Math.floor((share + bias) / per), vig.minimum);
-  return win - (vig.when === 'upfront' ? commission : Math.min(commission, win));
-}
-
 /**
  * What a stake wins, case by case. `when` is empty if there is one case. `least` and `most` differ if the
- * win depends on the roll within a case. The list is empty while the payout is unknown.
+ * win depends on the roll within a case.
  *
- * @param {string} bet
- * @param {number} stake
- * @param {Rules} rules
- * @param {(point?: number) => string} pays The engine's text, such as `3 to 1 or 27 to 4`, for the current or another point.
+ * @param {Quoter} game @param {string} bet @param {number | null} point @param {number} stake
  * @returns {{when: string, stake: number, least: number, most: number}[]}
  */
-export function winnings(bet, stake, rules, pays) {
-  const row = (/** @type {string} */ when, /** @type {string[]} */ ratios, amount = stake) => {
-    const wins = ratios.map((ratio) => profit(bet, amount, ratio, rules));
-    return wins.length ? [{ when, stake: amount, least: Math.min(...wins), most: Math.max(...wins) }] : [];
-  };
-  const terms = sideTerms(bet, rules);
-  const own = terms?.pays ?? terms;
-  const rungs = (/** @type {Ladder} */ ladder, /** @type {(score: string) => string} */ when) =>
-    Object.entries(ladder).flatMap(([score, ratio]) => row(when(score), [ratio]));
-  const pairs = numbersOf(rules)
-    .filter((n) => n < 7)
-    .reverse();
-  if (typeof own === 'string') return row('', [own]);
-  if (own && bet in SCORES) return rungs(own, (score) => `${score} ${SCORES[bet]}`);
-  if (own && bet === 'replay')
-    return pairs.flatMap((n) => rungs(own[pairOf(n)], (score) => `${n} or ${14 - n}, ${times(Number(score))}`));
-  if (own && bet === 'muggsy') return [...row('A 7 at once', [own.come_out]), ...row('A point, then a 7', [own.point])];
-  if (bet === 'field' && rules.field)
-    return [...row('On 2', [rules.field.two]), ...row('On 12', [rules.field.twelve]), ...row('On the others', ['1:1'])];
-  if (/^odds:(dont_)?pass$/.test(bet) && !pays()) {
-    return pairs.flatMap((n) =>
-      row(`Point ${n} or ${14 - n}`, [pays(n)], Math.ceil(stake / termsOf(pays(n))[1]) * termsOf(pays(n))[1]),
-    );
+export function winnings(game, bet, point, stake) {
+  const row = (/** @type {string} */ when, /** @type {number[]} */ wins, amount = stake) => ({
+    when,
+    stake: amount,
+    least: Math.min(...wins),
+    most: Math.max(...wins),
+  });
+  if (!point && /^odds:(dont_)?pass$/.test(bet)) {
+    const pairs = numbersOf(game.rules).filter((n) => n < 7);
+    return pairs.reverse().map((n) => {
+      const { unit } = quoteOf(game, bet, n);
+      const amount = Math.ceil(stake / unit) * unit;
+      return row(`Point ${n} or ${14 - n}`, winsOf(quoteOf(game, bet, n, amount)), amount);
+    });
   }
-  return row('', pays().match(/\d+ to \d+/g) ?? []);
+  const quote = quoteOf(game, bet, point, stake);
+  if (bet === 'field')
+    return [row('On 2', [netOn(quote, 2)]), row('On 12', [netOn(quote, 12)]), row('On the others', [netOn(quote, 3)])];
+  if (!quote.prizes.length) return [row('', winsOf(quote))];
+  const cases = prizeCases(bet, game.rules);
+  return cases ? cases.map((when, index) => row(when, quote.prizes.slice(index, index + 1))) : [row('', quote.prizes)];
+}
+
+/** The profits of a bet that one roll decides, or its best result if a commission takes the whole win. @param {Quote} quote */
+function winsOf({ nets }) {
+  const decided = nets.filter((net) => net !== null);
+  const wins = decided.filter((net) => net > 0);
+  return wins.length ? wins : [Math.max(...decided)];
+}
+
+/** Names the prizes of a side bet that has several, in the order of its quote. @param {string} bet @param {Rules} rules */
+function prizeCases(bet, rules) {
+  const terms = sideTerms(bet, rules);
+  if (bet in SCORES) return Object.keys(terms.pays ?? terms).map((score) => `${score} ${SCORES[bet]}`);
+  if (bet === 'muggsy') return ['A 7 at once', 'A point, then a 7'];
+  if (bet !== 'replay') return null;
+  // The points above 7 pay like those below.
+  return POINTS.filter((n) => n < 7).flatMap((n) =>
+    Object.keys(terms[pairOf(n)]).map((score) => `${n} or ${14 - n}, ${times(Number(score))}`),
+  );
 }

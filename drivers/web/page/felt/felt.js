@@ -10,7 +10,7 @@ import { say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { h, mark, put } from '../ui/dom.js';
 import { mayAnimate } from '../ui/preferences.js';
-import { HARDWAYS, PROPS, nameOf, numbersOf, pairOf } from './bets.js';
+import { HARDWAYS, PROPS, nameOf, numbersOf, pairOf, quoteOf } from './bets.js';
 import { keepTabStop } from './gestures.js';
 import { Spot, payout } from './spot.js';
 
@@ -31,7 +31,7 @@ export class Felt {
   /** @param {HTMLElement} element */
   constructor(element) {
     this.element = element;
-    this.#build({});
+    this.#build();
     this.#movePuck(null);
   }
 
@@ -43,7 +43,7 @@ export class Felt {
   /** @param {import('./spot.js').View} view */
   show(view) {
     const { game, wagers } = view;
-    this.#build(game.rules);
+    this.#build(game);
     for (const [number, shelf] of this.#shelves) {
       shelf.bet = `odds:${FLAT.find((flat) => wagers.stake(`${flat}:${number}`)) ?? 'come'}:${number}`;
     }
@@ -52,8 +52,9 @@ export class Felt {
     keepTabStop(this.element);
   }
 
-  /** @param {Rules} rules */
-  #build(rules) {
+  /** @param {Game} [game] */
+  #build(game) {
+    const rules = game?.rules ?? {};
     const { crapless = false, bar = 'twelve', field = { two: '2:1', twelve: '3:1', five_for_nine: false } } = rules;
     const print = [crapless, bar, field.two, field.twelve, field.five_for_nine].join();
     if (print === this.#print) return;
@@ -63,7 +64,8 @@ export class Felt {
     const barred = () => words.felt.bar[bar];
     const arm = (/** @type {string} */ bet) =>
       h('div', { class: `arm arm-${bet}`, 'aria-hidden': 'true', 'data-print': nameOf(bet) });
-    const totals = [2, 3, 4, field.five_for_nine ? 5 : 9, 10, 11, 12];
+    // Until the core has loaded, the felt has the usual print.
+    const totals = game ? quoteOf(game, 'field').totals : [2, 3, 4, 9, 10, 11, 12];
     const layout = h(
       'div',
       { id: 'layout', class: crapless ? 'crapless' : '' },

@@ -10,7 +10,7 @@ import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { h, mark, redraw, tell } from '../ui/dom.js';
 import { chip, crowd, marker, pair, short } from '../ui/pieces.js';
-import { diceOf, nameOf, printedRatio, stemOf } from './bets.js';
+import { diceOf, nameOf, quoteOf, stemOf } from './bets.js';
 
 /**
  * Everything that spots show.
@@ -40,24 +40,12 @@ export function spotAt(target) {
 /** A payout in full, such as `7 to 6`, or nothing if it is not known yet. @param {import('../table/game.js').Game} game @param {string} bet */
 export function payout(game, bet) {
   if (bet === 'field') return words.felt.fieldPays;
-  // These depend on the point, so an earlier payout does not apply.
-  if (/^odds:(dont_)?pass$/.test(bet)) return trueOdds(game.seat?.point ?? null, bet !== 'odds:pass');
-  const [a, b] = printedRatio(bet, game.rules)?.split(':') ?? [];
-  return game.pays.get(bet) ?? (a && b ? say(words.felt.ratio, { a, b }) : '');
-}
-
-/** @param {number | null} point @param {boolean} isLaid */
-export function trueOdds(point, isLaid) {
-  if (point === null) return '';
-  const [a = 1, b = 1] =
-    [
-      [6, 5],
-      [3, 2],
-      [2, 1],
-      [3, 1],
-      [6, 1],
-    ][Math.abs(point - 7) - 1] ?? [];
-  return say(words.felt.ratio, isLaid ? { a: b, b: a } : { a, b });
+  const point = game.seat?.point;
+  const needsPoint = /^odds:(dont_)?pass$/.test(bet);
+  if (!game.seat || (needsPoint && !point)) return '';
+  const key = needsPoint ? `${bet} ${point}` : bet;
+  if (!game.pays.has(key)) game.pays.set(key, quoteOf(game, bet, point).pays);
+  return game.pays.get(key) ?? '';
 }
 
 /** A payout that fits on a spot. @param {import('../table/game.js').Game} game @param {string} bet */

@@ -68,8 +68,9 @@ export class Scenes {
 
   /** @param {number} id @returns {Promise<Scene>} */
   async scene(id) {
-    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'preview' | 'needs' | 'stuck'> & {awaited: string[]}} */
-    const { seat, table, roll, preview, needs, stuck, awaited } = await this.#ask({ ask: 'scene', id });
+    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'preview' | 'needs' | 'stuck' | 'contracts' | 'callable'> & {awaited: string[]}} */
+    const { awaited, ...proved } = await this.#ask({ ask: 'scene', id });
+    const { seat, table } = proved;
     const seated = table.seats.map(({ player }) => player);
     const keys = [...new Set([...seated, table.owner])];
     // A spectator usually has no name, and is left out so that it does not ask after every change.
@@ -88,18 +89,7 @@ export class Scenes {
         .map(({ bet, amount, working }) => ({ bet, amount, working })),
     }));
     const stall = this.#stall.isStalled ? await this.#describeStall() : null;
-    this.#latest = {
-      seat,
-      table,
-      players,
-      you: this.person(seat.player),
-      host: this.person(table.owner),
-      roll,
-      preview,
-      needs,
-      stall,
-      stuck,
-    };
+    this.#latest = { ...proved, players, you: this.person(seat.player), host: this.person(table.owner), stall };
     return this.#latest;
   }
 

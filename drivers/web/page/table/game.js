@@ -122,7 +122,7 @@ export class Game extends EventTarget {
   balance = null;
   /** Whether the player has sat down without an invitation, and so has no score in a tournament. */
   isGuest = false;
-  /** The payouts of the bets that have been open so far. @type {Map<string, string>} */
+  /** The payouts that are known so far. @type {Map<string, string>} */
   pays = new Map();
   /** The end of the betting window. */
   betting = new Countdown(this);

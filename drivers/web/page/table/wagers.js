@@ -7,7 +7,7 @@
  * @module
  */
 
-import { canBeCalled, isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
+import { listOf, nameOf, numbersOf } from '../felt/bets.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { words as tournamentWords } from '../text/tournament.js';
@@ -19,7 +19,7 @@ import { isLate, plain } from './game.js';
 /** @typedef {import('../felt/bets.js').Stake} Stake */
 /** @typedef {import('../../types.js').RollResult} RollResult */
 /** @typedef {import('../../types.js').PlayerView['bets'][number]} Standing */
-/** @typedef {{label: string, bets: string[], undo: () => Promise<unknown>}} Move `bets` are those that it places. */
+/** @typedef {{label: string, undo: () => Promise<unknown>}} Move */
 
 const FIRST_CHIP = 5;
 /** A move is all in from this share of the chips. Units and commissions often leave a few over. */
@@ -223,19 +223,19 @@ export class Wagers extends EventTarget {
     this.#latest = stakes.map(({ bet }) => bet);
     const sending = stakes.map((stake) => this.#send(stake));
     this.dispatchEvent(new Event('placed'));
-    return this.#record({ label: listOf(stakes), bets: this.#latest }, stakes, sending, (done) => this.#takeDown(done));
+    return this.#record(listOf(stakes), stakes, sending, (done) => this.#takeDown(done));
   }
 
   /**
    * Keeps a move for Undo, unless all of it fails. Returns whether all of it is final.
    *
    * @template T
-   * @param {{label: string, bets?: string[]}} move
+   * @param {string} label
    * @param {T[]} parts
    * @param {Promise<unknown>[]} sending Whether each part has become final.
    * @param {(done: T[]) => Promise<unknown>} reverse
    */
-  async #record({ label, bets = [] }, parts, sending, reverse) {
+  async #record(label, parts, sending, reverse) {
     const { game } = this;
     const round = this.#round;
     const outcome = Promise.all(sending).then((areFinal) => parts.filter((_, index) => areFinal[index]));
@@ -244,7 +244,7 @@ export class Wagers extends EventTarget {
       // After a roll, the chips on a spot may belong to another bet.
       return game.seat?.round === round ? reverse(done) : game.tell(words.controls.noUndo, true);
     };
-    this.#moves.push({ label, bets, undo });
+    this.#moves.push({ label, undo });
     game.changed();
     const { length } = await outcome;
     if (!length) this.#moves = this.#moves.filter((move) => move.undo !== undo);
@@ -323,28 +323,20 @@ export class Wagers extends EventTarget {
     this.game.changed();
   }
 
-  /** The bets that can come down, odds first. Side bets are left out: most stay once a roll has counted. */
+  /** The bets that can come down, odds first. */
   get removable() {
-    const { seat, rules, isRolling } = this.game;
-    if (!seat || isRolling) return [];
-    const free = seat.bets.filter(
-      ({ bet }) => !isContract(bet, seat.point, rules) && (placeOf(bet)?.[0] !== 'hand' || this.#isNew(bet)),
-    );
+    const { scene, isRolling } = this.game;
+    if (!scene || isRolling) return [];
+    const free = scene.seat.bets.filter(({ bet }) => !scene.contracts.includes(bet));
     return free.sort((a, b) => Number(b.bet.startsWith('odds:')) - Number(a.bet.startsWith('odds:')));
-  }
-
-  /** @param {string} bet */
-  #isNew(bet) {
-    return this.#moves.some(({ bets }) => bets.includes(bet));
   }
 
   /** Takes whole bets down, or says why that is not possible. @param {string[]} bets */
   async down(...bets) {
-    const { seat, rules } = this.game;
+    const { seat, scene } = this.game;
     const bet = bets[0] ?? '';
     if (!this.up(bet)) return this.game.tell(say(words.did.notUp, { bet: nameOf(bet) }), true);
-    if (isContract(bet, seat?.point ?? null, rules))
-      return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
+    if (scene?.contracts.includes(bet)) return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
     const fresh = bets.filter((bet) => !this.#pending.has(bet));
     if (!seat || !fresh.length) return;
     for (const bet of fresh) this.#pending.add(bet);
@@ -353,7 +345,7 @@ export class Wagers extends EventTarget {
     const restore = (/** @type {Stake[]} */ done) =>
       this.#putBack(seat.bets.filter((up) => done.some(({ bet }) => up.bet === bet || up.bet === `odds:${bet}`)));
     const label = say(words.controls.tookDown, { bets: listOf(stakes) });
-    if (await this.#record({ label }, stakes, stakes.map(this.#remove), restore))
+    if (await this.#record(label, stakes, stakes.map(this.#remove), restore))
       this.game.confirm(say(words.did.down, { bets: listOf(stakes) }));
     for (const bet of fresh) this.#pending.delete(bet);
   }
@@ -398,7 +390,7 @@ export class Wagers extends EventTarget {
 
   /** The bets that can be turned on and off. */
   get switchable() {
-    return (this.game.seat?.bets ?? []).filter(({ bet }) => canBeCalled(bet));
+    return (this.game.seat?.bets ?? []).filter(({ bet }) => this.game.scene?.callable.includes(bet));
   }
 
   /** Whether there are such bets, and none of them works on the next roll. */
@@ -431,7 +423,7 @@ export class Wagers extends EventTarget {
   #switch(bets, on, label) {
     const call = (/** @type {Standing[]} */ bets, /** @type {boolean} */ on) =>
       bets.map(({ bet }) => this.#act({ type: 'set_working', bet, on }));
-    return this.#record({ label }, bets, call(bets, on), async (done) => {
+    return this.#record(label, bets, call(bets, on), async (done) => {
       const changed = done.filter(({ working }) => working !== on);
       const played = await Promise.all(call(changed, !on));
       if (played.length && !played.includes(null))

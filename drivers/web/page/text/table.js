@@ -220,7 +220,6 @@ export const words = {
   felt: {
     bar: { two: 'Bar 2', three: 'Bar 3', twelve: 'Bar 12', none: '' },
     times: /** @type {Record<string, string>} */ ({ '1:1': 'even', '2:1': 'double', '3:1': 'triple' }),
-    ratio: '{a} to {b}',
     upTo: 'up to {n}',
     odds: '{pays} · up to {n}×',
     afterPoint: 'After a point',

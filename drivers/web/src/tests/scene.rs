@@ -50,6 +50,26 @@ fn scene_has_the_results_of_every_player() {
 }
 
 #[test]
+fn scene_says_which_bets_come_down_and_can_be_called() {
+    let mut fixture = PageFixture::new();
+    fixture.ask(json!({"ask": "claim"})).unwrap();
+    fixture.submit(json!({"type": "sit", "table": 1}));
+    for (bet, amount) in [("pass", 10), ("fire", 1), ("place:6", 6)] {
+        fixture
+            .submit(json!({"type": "bet", "table": 1, "round": 1, "bet": bet, "amount": amount}));
+    }
+    let before = fixture.ask(json!({"ask": "scene", "id": 1})).unwrap();
+    assert_eq!((&before["contracts"], &before["callable"]), (&json!([]), &json!(["place:6"])));
+
+    fixture.submit(json!({"type": "roll", "table": 1, "round": 1}));
+    let after = fixture.ask(json!({"ask": "scene", "id": 1})).unwrap();
+    // No come-out decides the fire bet. The pass bet is left only if there is a point.
+    let contracts =
+        if after["seat"]["point"].is_null() { json!(["fire"]) } else { json!(["pass", "fire"]) };
+    assert_eq!((&after["contracts"], &after["callable"]), (&contracts, &json!(["place:6"])));
+}
+
+#[test]
 fn lobby_reaches_every_table_with_17_proofs_per_page() {
     const OPEN: [u32; 4] = [2000, 1990, 700, 1];
     let mut fixture = PageFixture::new();

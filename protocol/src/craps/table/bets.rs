@@ -22,6 +22,16 @@ impl Table {
         Ok(Chips(price))
     }
 
+    /// Whether the player has this bet, and it must stay up until it is decided.
+    pub fn is_contract(&self, player: Player, bet: Bet) -> bool {
+        self.layout.wager(player, bet).is_some_and(|wager| self.terms(bet).is_contract(&wager))
+    }
+
+    /// Whether a bet may be called on and off.
+    pub fn is_callable(&self, bet: Bet) -> bool {
+        self.terms(bet).when_off.is_some()
+    }
+
     /// Adds `amount` to a bet. The caller debits the player its [`Table::price`].
     ///
     /// The first bet on an empty layout restarts the betting window.
@@ -229,7 +239,7 @@ impl Table {
 
     /// Checks that a bet may be called on and off.
     pub(in super::super) fn expect_callable(&self, bet: Bet) -> Result<(), TableError> {
-        if self.terms(bet).when_off.is_none() { Err(TableError::AlwaysOn { bet }) } else { Ok(()) }
+        if self.is_callable(bet) { Ok(()) } else { Err(TableError::AlwaysOn { bet }) }
     }
 
     /// Checks the limit on bets that are called off, if `player` had `wager` on `bet`

@@ -2,7 +2,7 @@
 //! the other players' total.
 
 use bitcraps_protocol::craps::odds::Offer;
-use bitcraps_protocol::craps::{Bar, Bet, BetChoice, Number};
+use bitcraps_protocol::craps::{Bar, Bet, BetChoice, Number, Quote};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
@@ -256,8 +256,8 @@ impl Felt<'_> {
     }
 
     fn field(&self) -> Cell {
-        let five = self.game.table.rules.field.five_for_nine;
-        let numbers = if five { "2 3 4 5 10 11 12" } else { "2 3 4 9 10 11 12" };
+        let totals = Quote::of(Bet::Field, &self.game.table.rules, None).totals();
+        let numbers = totals.iter().map(u8::to_string).collect::<Vec<_>>().join(" ");
         let mut left = self.name('f', "Field", Bet::Field);
         left.push(Span::raw(format!(" {numbers} ")));
         left.push(Span::styled(self.pays(Bet::Field), FAINT));
