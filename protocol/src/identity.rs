@@ -24,14 +24,45 @@ use sha2::{Digest as _, Sha512};
 use zeroize::Zeroizing;
 
 use crate::multiples::KnownKeys;
-use crate::wire::{ArmorError, Hash, armor, compare_keys, encode, read_armored};
+use crate::wire::{ArmorError, DecodeError, Hash, armor, compare_keys, encode, read_armored};
 
 #[doc(hidden)]
 pub use crate::compat::names::identity::*;
 
-/// The public Ed25519 key of a node, account or player. Displays as 64 hexadecimal digits.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The public Ed25519 key of a node, account or player. As text and in JSON, it has 64 hexadecimal
+/// digits.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(with = "String", inline))]
 pub struct PeerId(pub [u8; 32]);
+
+impl Serialize for PeerId {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            serializer.collect_str(self)
+        } else {
+            serializer.serialize_newtype_struct("PeerId", &self.0)
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for PeerId {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            let invalid = |_| serde::de::Error::custom("a key has 64 hexadecimal digits");
+            String::deserialize(deserializer)?.parse().map_err(invalid)
+        } else {
+            Deserialize::deserialize(deserializer).map(Self)
+        }
+    }
+}
+
+impl FromStr for PeerId {
+    type Err = DecodeError;
+
+    fn from_str(text: &str) -> Result<Self, DecodeError> {
+        text.parse().map(|Hash(bytes)| Self(bytes))
+    }
+}
 
 impl Ord for PeerId {
     #[inline]

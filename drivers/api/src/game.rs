@@ -9,7 +9,7 @@ use bitcraps_protocol::chain::game::{Game, Invitation, MEMBERS, Period, Standing
 use bitcraps_protocol::chain::{State, TableEntry, rules};
 use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::night::{self, Contestant};
+use bitcraps_protocol::night::NightResults;
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
@@ -103,19 +103,18 @@ pub struct GameView {
     pub tonight: StandingsView,
     /// The standings of all nights, which list every member.
     pub overall: StandingsView,
-    /// The night's goal, limit and break. The host's node has them while `bitcraps host` runs, and
-    /// other nodes once they have heard them in the table's chat.
+    /// The night's goal, limit and break. A node has them from the host's signed record.
     #[cfg(feature = "std")]
     #[serde(default)]
     pub plan: Option<crate::night::NightPlan>,
     /// This node's verdict on tonight's scores, if it has the host's signed record of a tournament.
     #[cfg(feature = "std")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub score_check: Option<night::Check>,
+    pub score_check: Option<crate::night::Check>,
     /// An award for each player of a finished tournament, from the rolls that this node has checked.
     #[cfg(feature = "std")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub awards: Vec<night::Award>,
+    pub awards: Vec<crate::night::Award>,
 }
 
 /// A game's group invitation.
@@ -179,12 +178,12 @@ pub struct RankView {
     pub net: i128,
     /// Whether the player only bet at the table, without an invitation or a buy-in.
     pub is_guest: bool,
-    /// The last night on which the member joined, bought in or had a bet decided. Nodes before
-    /// release 0.5 do not report it.
+    /// The last night on which the member joined, bought in or had a bet decided. `None` once the
+    /// host has forgotten the member.
     #[serde(default)]
     pub last_night: Option<u32>,
-    /// Whether the member had a bet decided in the period. If `net` is 0, only the host's node can
-    /// tell.
+    /// Whether the member had a bet decided in the period. If `net` is 0, only the host's record
+    /// tells.
     #[serde(default)]
     pub has_bet: bool,
     /// The position among those who can win, from 1: members who have bet or have stakes up, except
@@ -192,11 +191,11 @@ pub struct RankView {
     #[serde(default)]
     pub place: Option<u64>,
     /// Whether the night's last counted roll was over before the member had bet. It is false in the
-    /// overall standings, and on a node that has not heard the host's notice.
+    /// overall standings, and on a node without the host's record.
     #[serde(default)]
     pub is_late: bool,
     /// The chips that the member got during the night by transfers, and from other tables. It is 0
-    /// in the overall standings, and on a node that has not heard the host's notice.
+    /// in the overall standings, and on a node without the host's record.
     #[serde(default)]
     pub received: u64,
     /// The score in tonight's tournament, once the member has entered. It then decides `rank` and
@@ -212,6 +211,9 @@ pub struct RankView {
     /// Whether the member is banned from that tournament's table, which also sets `is_late`.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub is_banned: bool,
+    /// Whether screens and files leave the row out: it is the host's account, which has not played.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_hidden: bool,
 }
 
 /// The state from which a [`GameView`] is built.
@@ -242,30 +244,6 @@ impl GameView {
     /// The room below which a host is advised to forget members, and the number that is suggested.
     #[doc(hidden)]
     pub const MIN_ROOM: usize = 8;
-
-    /// Sets `rank` and `place` in both standings, whose rows must be sorted by net winnings.
-    #[doc(hidden)]
-    pub fn rank_players(&mut self) {
-        for standings in [&mut self.tonight, &mut self.overall] {
-            let contestants = standings.players.iter_mut().map(|row| {
-                row.has_bet |= row.net != 0;
-                let mut contestant = Contestant::default();
-                contestant.net = row.net;
-                contestant.score = row.score;
-                contestant.roll_off.clone_from(&row.roll_off);
-                contestant.has_bet = row.has_bet || row.on_table > 0;
-                contestant.is_barred = row.is_late || row.player == self.host;
-                contestant
-            });
-            let places = night::rank(&Vec::from_iter(contestants));
-            let ranked = places.iter().map(|place| RankView {
-                rank: place.rank,
-                place: place.place,
-                ..standings.players[place.index].clone()
-            });
-            standings.players = ranked.collect();
-        }
-    }
 
     /// Returns the number of further members that the game can have.
     #[doc(hidden)]
@@ -333,7 +311,7 @@ impl Source<'_> {
             #[cfg(feature = "std")]
             awards: Vec::new(),
         };
-        view.rank_players();
+        view.rank(&NightResults::default(), &NightResults::default());
         view
     }
 
@@ -372,6 +350,7 @@ impl Source<'_> {
             missed: None,
             roll_off: Vec::new(),
             is_banned: false,
+            is_hidden: false,
         };
         StandingsView {
             players: standings.rows.iter().map(row).collect(),

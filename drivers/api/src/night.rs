@@ -1,35 +1,18 @@
 //! The off-chain state of a night in a game's JSON. Its rules are in [`bitcraps_protocol::night`].
 
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use bitcraps_protocol::night::HostChat;
+use bitcraps_protocol::identity::PeerId;
 pub use bitcraps_protocol::night::{
-    Alarm, Award, AwardKind, BACK, BREAK, BREAKS_OFF, BREAKS_ON, Change, ChangeKind, Check, Claim,
-    Hold, HoldKind, NextBreak, NightGoal, NightPlan, REMATCH, RebuyLimit, STOPPED, Score,
-    Tournament,
+    Alarm, Award, AwardKind, BACK, BREAK, Change, ChangeKind, Check, Claim, Hold, HoldKind,
+    NextBreak, NightGoal, NightPlan, REMATCH, RebuyLimit, Score, Tournament,
 };
 #[doc(hidden)]
-pub use bitcraps_protocol::night::{NightResults, Term, counted, is_signal};
+pub use bitcraps_protocol::night::{NightResults, NightView, counted, is_request};
+use bitcraps_protocol::night::{Row, standings};
 
-use crate::{GameView, LineView};
-
-impl HostChat for GameView {
-    type Line = LineView;
-
-    fn host_texts<'a>(&self, lines: &'a [LineView]) -> Vec<&'a str> {
-        let since_start = lines.iter().rev().take_while(|line| line.at_ms >= self.started_ms);
-        let own = since_start.filter(|line| line.from == self.host.peer);
-        own.map(|line| line.text.as_str()).collect()
-    }
-
-    fn buy_in(&self) -> u64 {
-        self.buy_in
-    }
-
-    fn link_buy_in(&self) -> u64 {
-        self.invitation.as_ref().map_or(0, |link| link.buy_in)
-    }
-}
+use crate::{GameView, PersonView, RankView, StandingsView};
 
 impl GameView {
     /// Returns the terms and scores, if the night is known to be a tournament.
@@ -44,37 +27,78 @@ impl GameView {
         self.paused && self.plan.as_ref().is_some_and(|plan| plan.lobby && plan.hold.is_none())
     }
 
-    /// Marks bettors, latecomers, scores and received chips. Once the table has closed, undoes later
-    /// arrivals and re-buys in tonight's standings. Ignores the results of another night.
+    /// Adds the night's plan, and ranks both standings with its results. A member whom the host has
+    /// forgotten gets a row without `last_night`, a name or chips.
+    #[cfg(feature = "std")]
     #[doc(hidden)]
-    pub fn apply(&mut self, results: &NightResults) {
-        if self.started_ms != results.started_ms {
-            return;
+    pub fn apply(&mut self, mut night: NightView) {
+        // A restore has opened the table again.
+        if self.round.is_some() && night.results.closed.take().is_some() {
+            night.results.nets.clear();
         }
-        if self.round.is_none()
-            && let Some(closed) = &results.closed
-        {
-            self.tonight.players.retain_mut(|row| {
-                closed.get(&row.player.peer).map(|bought_in| row.bought_in = *bought_in).is_some()
-            });
+        let mut season = NightResults { bettors: night.season_bettors, ..NightResults::default() };
+        season.bettors.extend(&night.results.bettors);
+        self.rank(&night.results, &season);
+        self.plan = Some(night.plan);
+    }
+
+    /// Ranks both standings, each with its results.
+    #[doc(hidden)]
+    pub fn rank(&mut self, tonight: &NightResults, overall: &NightResults) {
+        let host = self.host.key();
+        self.tonight.rank(host, tonight);
+        self.overall.rank(host, overall);
+    }
+}
+
+impl PersonView {
+    /// Returns the key; all zeros if [`peer`](Self::peer) is none.
+    pub fn key(&self) -> PeerId {
+        self.peer.parse().unwrap_or_default()
+    }
+}
+
+impl StandingsView {
+    /// Lists the rows of a screen or a file, in their order.
+    pub fn shown(&self) -> impl Iterator<Item = &RankView> {
+        let rows = self.players.iter().filter(|row| !row.is_hidden);
+        rows.clone().filter(|row| row.place.is_some()).chain(rows.filter(|row| row.place.is_none()))
+    }
+
+    fn rank(&mut self, host: PeerId, results: &NightResults) {
+        let before = core::mem::take(&mut self.players);
+        let rows = before
+            .iter()
+            .map(|own| Row::new(own.player.key(), own.bought_in, own.net, own.on_table > 0));
+        let rows = Vec::from_iter(rows);
+        let keys = Vec::from_iter(rows.iter().map(|row| row.key));
+        for row in standings(host, rows, results) {
+            let chain = keys.iter().position(|key| *key == row.key).map(|index| &before[index]);
+            self.others_net -= row.net - chain.map_or(0, |own| own.net);
+            let unlisted = || PersonView { peer: row.key.to_string(), called: row.key.short() };
+            let ranked = RankView {
+                rank: row.rank,
+                player: chain.map_or_else(unlisted, |own| own.player.clone()),
+                bought_in: row.bought_in,
+                chips: chain.map_or(0, |own| own.chips),
+                on_table: chain.map_or(0, |own| own.on_table),
+                net: row.net,
+                is_guest: chain.is_some_and(|own| own.is_guest),
+                last_night: chain.and_then(|own| own.last_night),
+                has_bet: row.has_bet,
+                place: row.place,
+                is_late: row.is_late,
+                received: row.received,
+                score: row.score,
+                missed: row.missed,
+                roll_off: row.roll_off,
+                is_banned: row.is_banned,
+                is_hidden: row.is_hidden,
+            };
+            let own = (ranked.rank, &ranked.player.peer);
+            let index =
+                self.players.partition_point(|other| (other.rank, &other.player.peer) < own);
+            self.players.insert(index, ranked);
         }
-        for row in self.tonight.players.iter_mut().chain(&mut self.overall.players) {
-            row.has_bet |= results.bettors.contains(&row.player.peer);
-        }
-        for row in &mut self.tonight.players {
-            let key = &row.player.peer;
-            row.received = results.received_by(key).unwrap_or(row.received);
-            if let Some(tournament) = &results.tournament {
-                let score = tournament.score(key);
-                row.score = score.map(|own| own.score);
-                row.missed = score.map(|own| own.missed);
-                row.roll_off = tournament.roll_off(key);
-                row.is_banned = tournament.banned.contains(key);
-                row.is_late = results.is_late(key);
-            } else {
-                row.is_late |= results.is_late(key);
-            }
-        }
-        self.rank_players();
     }
 }

@@ -37,6 +37,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::diagnostic::StallCause;
 use bitcraps_protocol::event::{Command, LinkId, Notice};
+use bitcraps_protocol::night::host::Request;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -376,6 +377,11 @@ impl Sandbox {
                 Report::Notice { from, notice } => {
                     self.faults.on_notice(&mut self.world, from, &notice);
                     self.outputs.extend(self.trace.on_notice(from, &notice).map(Output::Update));
+                    if let (Notice::Said { room, line }, Some(night)) = (&notice, &mut self.night)
+                        && let Some(request) = Request::of(*room, line.from, &line.words)
+                    {
+                        night.hear(request);
+                    }
                     if matches!(notice, Notice::Finalized { .. }) {
                         self.play();
                     }
@@ -412,7 +418,7 @@ impl Sandbox {
         for transaction in transactions {
             self.world.submit(validator, Command::Submit(transaction));
         }
-        if let Some(dossier) = self.night.as_ref().and_then(Night::dossier) {
+        for dossier in self.night.iter().flat_map(Night::dossiers) {
             self.world.publish(dossier);
         }
     }

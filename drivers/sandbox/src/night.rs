@@ -1,25 +1,25 @@
-//! The house's program in a tournament: it drives the core's [`Director`] as `bitcraps host` does
-//! (`protocol/docs/nights.md`), and signs its records.
+//! The house's program in a tournament: it executes the steps of the core's [`NightHost`], as
+//! `bitcraps host` does (`protocol/docs/nights.md`).
 //!
-//! It also makes a host's own choices: it starts once the visitor is seated, grants every rematch,
-//! and closes the table if the dice take too long. It never restarts, so it recovers nothing.
+//! It also gives a host's commands: it starts once the visitor is seated, grants every rematch, and
+//! closes the table if the dice take too long. It never restarts, so it stores nothing.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::{String, ToString as _};
+use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::mem::take;
 use core::time::Duration;
 
-use bitcraps_protocol::chain::game::GameOperation;
-use bitcraps_protocol::chain::{Operation, SignedTransaction, TableAction, TableId};
-use bitcraps_protocol::craps::{Chips, Round};
-use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
-use bitcraps_protocol::night::director::{Action, Director, Input, Lobby, Scene, Settings};
-use bitcraps_protocol::night::{Dossier, NightPlan, Roll};
+use bitcraps_protocol::chain::{Operation, SignedTransaction, TableId};
+use bitcraps_protocol::craps::Round;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::director::Scene;
+use bitcraps_protocol::night::host::{
+    Command, Fetched, Finished, Input, Request, Setup, Sight, Step,
+};
+use bitcraps_protocol::night::{Dossier, NightHost, NightPlan};
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::receipt::BuildReceiptError;
 use bitcraps_protocol::time::Time;
-use bitcraps_protocol::wire::Hash;
 use serde::Serialize;
 
 use crate::bots::Bots;
@@ -35,61 +35,65 @@ const LOBBY_TIME: Duration = Duration::from_secs(3);
 /// How long the table stays open after the last roll, so that the pages show it first.
 const LAST_ROLL_TIME: Duration = Duration::from_secs(2);
 
-/// The state of the latest tournament that is not on the chain, as a host's node gives it to a
-/// page. Players are given by key.
+/// The house's latest tournament.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct NightView {
     /// The id of its table, which may have closed.
     pub table: u32,
-    /// The block time at which it started, which identifies it.
-    pub started_ms: u64,
-    /// The director's plan, with the house's own scores.
-    #[serde(flatten)]
+    /// The plan, with the house's own scores. Pages have it from the signed record.
+    #[serde(skip)]
     pub plan: NightPlan,
-    /// The players who have had a bet decided.
-    pub bettors: BTreeSet<String>,
-    /// The same for all tournaments so far.
-    pub season_bettors: BTreeSet<String>,
-    /// The bots.
-    pub bots: BTreeSet<String>,
     /// The players' buy-ins, once the table has closed.
-    pub closed: Option<BTreeMap<String, u64>>,
+    pub closed: Option<BTreeMap<PeerId, u64>>,
 }
 
 pub(crate) struct Night {
-    director: Director,
+    /// `None` until the first night has begun.
+    host: Option<NightHost>,
     rivals: Rivals,
     schedule: Schedule,
-    /// The latest record, signed.
-    dossier: Option<Dossier>,
+    /// The signed records that not every validator may hold yet.
+    dossiers: Vec<Dossier>,
     view: Option<NightView>,
-    wants_rematch: bool,
+    /// The inputs that wait for the next block.
+    inputs: Vec<Input>,
+    task: Option<Task>,
+}
+
+/// The machine's step that the house is executing.
+enum Task {
+    /// These operations are yet to be signed.
+    Sign(Vec<Operation>),
+    /// They are on their way.
+    Submitted,
+    /// The next night is yet to be opened.
+    Open,
 }
 
 impl Night {
     pub(crate) fn new(rivals: Rivals) -> Self {
-        let mut options = Settings::default();
-        options.tournament = Some(COME_OUTS);
-        let mut director = Director::default();
-        // No night has started at this time, so the options apply to the first.
-        director.start(options, u64::MAX);
-        let schedule = Schedule::default();
-        Self { director, rivals, schedule, dossier: None, view: None, wants_rematch: false }
+        let (schedule, dossiers, inputs) = Default::default();
+        Self { host: None, rivals, schedule, dossiers, view: None, inputs, task: None }
     }
 
     pub(crate) const fn view(&self) -> Option<&NightView> {
         self.view.as_ref()
     }
 
-    /// Returns the record that every validator should hold.
-    pub(crate) const fn dossier(&self) -> Option<&Dossier> {
-        self.dossier.as_ref()
+    /// Returns the records that every validator should hold.
+    pub(crate) fn dossiers(&self) -> &[Dossier] {
+        &self.dossiers
     }
 
-    /// Notes the visitor's wish. It has no effect while the table is open.
-    pub(crate) const fn request_rematch(&mut self) {
-        self.wants_rematch = self.director.is_closed();
+    /// Notes the visitor's wish. The machine refuses it while the table is open.
+    pub(crate) fn request_rematch(&mut self) {
+        self.inputs.push(Input::Command(0, Command::Again { lobby: true, equal_chips: false }));
+    }
+
+    /// Notes a request in the table's chat.
+    pub(crate) fn hear(&mut self, request: Request) {
+        self.inputs.push(Input::Request(request));
     }
 
     /// Takes one step on the state of `node`. Returns the transactions of the house and the bots.
@@ -103,123 +107,125 @@ impl Night {
         if !house.can_open(node) {
             return Vec::new();
         }
-        let Some(mut scene) = Scene::of(node.state(), node.header().time, house.peer()) else {
+        let Some(mut sight) = node.night_sight(house.peer(), world.wall_clock().as_millis()) else {
             return house.open_tournament(node, bots);
         };
-        scene.now_ms = world.wall_clock().as_millis();
-        scene.bots = bots.addresses().map(|bot| bot.peer.to_string()).collect();
+        sight.scene.bots = bots.addresses().map(|bot| bot.peer).collect();
         let now = world.now();
-        self.schedule.observe(&scene, now);
-        self.score(world, &scene);
-        let mut transactions = Vec::new();
-        // The director needs the outcome of its last actions before it decides again.
-        if !house.is_busy(node) {
-            let actions = self.direct(&scene, now);
-            transactions = if self.wants_rematch {
-                house.open_tournament(node, bots)
-            } else {
-                let table = TableId(scene.table_id);
-                let mut due = house.admissions(node, bots);
-                due.extend(actions.into_iter().filter_map(|action| operation(table, action)));
-                house.sign(node, due)
-            };
-            self.publish(node, house, &scene);
+        self.schedule.observe(&sight.scene, now);
+        let mut inputs = take(&mut self.inputs);
+        let is_free = !house.is_busy(node);
+        if self.task.take_if(|task| is_free && matches!(task, Task::Submitted)).is_some() {
+            inputs.push(Input::Finished(Finished::Done));
         }
-        if let Some(tournament) = self.director.tournament() {
-            let cue = Cue {
-                table: TableId(scene.table_id),
-                tournament,
-                waited: self.schedule.waited(now),
-                is_late: self.schedule.is_late(),
-            };
+        inputs.push(Input::Tick);
+        if self.task.is_none() && self.may_start(&sight.scene, now) {
+            inputs.push(Input::Command(0, Command::Start));
+        }
+        inputs.into_iter().for_each(|input| self.handle(world, node, house, &sight, input));
+        let mut transactions =
+            if is_free { self.submit(node, house, bots, &sight.scene, now) } else { Vec::new() };
+        if let Some(NightView {
+            plan: NightPlan { tournament: Some(tournament), .. }, table, ..
+        }) = &self.view
+        {
+            let (waited, is_late) = (self.schedule.waited(now), self.schedule.is_late());
+            let cue = Cue { table: TableId(*table), tournament, waited, is_late };
             transactions.extend(self.rivals.act(node, bots, &cue));
         }
         transactions
     }
 
-    /// Feeds the director the rolls that it wants, from any validator that has their receipts.
-    fn score(&mut self, world: &World, scene: &Scene) {
-        while let Some((table, round)) = self.director.wanted_roll(scene) {
-            let mut nodes = (0..VALIDATORS).filter_map(|validator| world.node(validator));
-            let mut is_coming = false;
-            let material = nodes.find_map(|node| {
-                let material = node.rolls().material(table, Round(round));
-                is_coming |= !matches!(material, Err(BuildReceiptError::Unknown));
-                material.ok()
-            });
-            match material {
-                Some(material) => {
-                    let receipt = material.receipt(None).expect("the chain proves its coins");
-                    let roll = Roll::of(&receipt).expect("a receipt shows a roll");
-                    self.director.add_roll(scene, &roll);
+    fn may_start(&self, scene: &Scene, now: Time) -> bool {
+        let is_in_lobby =
+            self.view.as_ref().is_some_and(|view| view.table == scene.table_id && view.plan.lobby);
+        let mut seats = scene.table.iter().flat_map(|table| table.seats.keys());
+        is_in_lobby
+            && seats.any(|key| !scene.bots.contains(key))
+            && (scene.night == 1 || self.schedule.waited(now) >= LOBBY_TIME)
+    }
+
+    fn handle(&mut self, world: &World, node: &Node, house: &House, sight: &Sight, input: Input) {
+        let now = world.now();
+        let host = self.host.get_or_insert_with(|| {
+            let mut setup = Setup::default();
+            setup.options.tournament = Some(COME_OUTS);
+            NightHost::new(setup, now, sight)
+        });
+        host.handle(now, sight, input);
+        while let Some(step) = host.poll() {
+            match step {
+                Step::Publish(record) => {
+                    self.dossiers.retain(|older| {
+                        older.night() != record.night && older.latest().number + 1 >= record.number
+                    });
+                    self.dossiers
+                        .push(Dossier::new(record.sign(house.keypair(), node.header().network)));
                 }
-                None if is_coming => return,
-                None => _ = self.director.note_missing_roll(scene),
+                Step::Show(shown) => {
+                    let (plan, closed) = (shown.view.plan, shown.view.results.closed);
+                    self.view = Some(NightView { table: shown.table.0, plan, closed });
+                }
+                Step::FetchRoll(table, round) => {
+                    host.handle(now, sight, Input::Roll(fetch(world, table, round)))
+                }
+                // The sandbox keeps no history, so it shows no received chips.
+                Step::ReadLedgers(..) => host.handle(now, sight, Input::Ledgers(BTreeMap::new())),
+                Step::Submit(operations) => self.task = Some(Task::Sign(operations)),
+                Step::BeginNight(_) => self.task = Some(Task::Open),
+                // The link has one place, which the visitor takes before the start.
+                Step::RenewLink { .. } => {
+                    host.handle(now, sight, Input::Finished(Finished::Refused))
+                }
+                Step::Store(_) | Step::Tell(_) | Step::Reply(..) => {}
             }
         }
     }
 
-    /// Returns the director's actions, and the close of a tournament that is out of time.
-    fn direct(&mut self, scene: &Scene, now: Time) -> Vec<Action> {
-        let waited = self.schedule.waited(now);
-        let Some(table) = &scene.table else {
-            let rematch = Input::RematchChosen { equal_chips: false };
-            self.handle(scene, Input::Tick);
-            return if self.wants_rematch { self.handle(scene, rematch) } else { Vec::new() };
+    /// Returns the house's next transactions.
+    fn submit(
+        &mut self,
+        node: &Node,
+        house: &mut House,
+        bots: &Bots,
+        scene: &Scene,
+        now: Time,
+    ) -> Vec<SignedTransaction> {
+        let close = Operation::CloseTable { table: TableId(scene.table_id) };
+        let has_shown_roll = self.schedule.waited(now) >= LAST_ROLL_TIME;
+        let is_late = scene
+            .table
+            .as_ref()
+            .is_some_and(|table| self.schedule.must_close(table.has_point) && !table.is_closing);
+        let operations = match self.task.take() {
+            Some(Task::Open) => {
+                self.task = Some(Task::Submitted);
+                return house.open_tournament(node, bots);
+            }
+            Some(Task::Sign(operations)) if has_shown_roll || !operations.contains(&close) => {
+                self.task = Some(Task::Submitted);
+                operations
+            }
+            None if is_late && has_shown_roll => vec![close],
+            waiting => {
+                self.task = waiting;
+                Vec::new()
+            }
         };
-        self.wants_rematch = false;
-        let mut actions = self.handle(scene, Input::Tick);
-        let has_visitor = table.seats.keys().any(|key| !scene.bots.contains(key));
-        let may_start = has_visitor && (scene.night == 1 || waited >= LOBBY_TIME);
-        if self.director.lobby() == Lobby::Waiting && table.is_paused && may_start {
-            actions = self.handle(scene, Input::StartChosen);
-        }
-        if self.schedule.must_close(table.has_point) && !table.is_closing {
-            actions = vec![Action::Close];
-        }
-        actions.retain(|action| *action != Action::Close || waited >= LAST_ROLL_TIME);
-        actions
-    }
-
-    fn handle(&mut self, scene: &Scene, input: Input) -> Vec<Action> {
-        self.director.handle(scene, input).expect("the house only makes valid choices")
-    }
-
-    /// Signs the latest record if it has changed, and updates the view.
-    fn publish(&mut self, node: &Node, house: &House, scene: &Scene) {
-        if let Some(record) = self.director.records(house.peer()).last()
-            && self.dossier.as_ref().is_none_or(|signed| *signed.latest() != record)
-        {
-            self.dossier = Some(Dossier::new(record.sign(house.keypair(), node.header().network)));
-        }
-        let results = self.director.results().next_back().expect("they include the latest night");
-        self.view = Some(NightView {
-            table: scene.table_id,
-            started_ms: scene.started_ms,
-            plan: self.director.plan(scene),
-            bettors: results.bettors.clone(),
-            season_bettors: self.director.season_bettors().clone(),
-            bots: scene.bots.clone(),
-            closed: results.closed.clone(),
-        });
+        house.sign(node, [house.admissions(node, bots), operations].concat())
     }
 }
 
-fn operation(table: TableId, action: Action) -> Option<Operation> {
-    let manage = |action| Operation::Manage { table, action };
-    let peer = |key: String| PeerId(key.parse::<Hash>().expect("a key").0);
-    let operation = match action {
-        Action::Pause => manage(TableAction::Pause { paused: true }),
-        Action::Resume => manage(TableAction::Pause { paused: false }),
-        Action::Close => Operation::CloseTable { table },
-        Action::DeclineRebuy(key) => GameOperation::Decline { player: peer(key) }.into(),
-        Action::TopUp { player, amount } => {
-            // Only a new account needs its proof of work.
-            let player = Address { peer: peer(player), proof: ProofOfWork(0) };
-            GameOperation::Grant { player, amount: Chips(amount) }.into()
+/// Returns a roll from any validator that has its receipt.
+fn fetch(world: &World, table: TableId, round: Round) -> Fetched {
+    let nodes = (0..VALIDATORS).filter_map(|validator| world.node(validator));
+    let mut result = Fetched::Missing;
+    for node in nodes {
+        match Fetched::of(node.rolls().material(table, round)) {
+            found @ Fetched::Found(..) => return found,
+            Fetched::Busy => result = Fetched::Busy,
+            Fetched::Missing => {}
         }
-        // The others need a goal, a player with a link to the host, or a free place in the game.
-        _ => return None,
-    };
-    Some(operation)
+    }
+    result
 }

@@ -1,7 +1,6 @@
 //! The bots in a tournament. Each keeps to one of the three ways to bet the stake, and raises when
 //! it trails. They bet only after the visitor's first stake, so no timer runs until then.
 
-use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -122,7 +121,7 @@ impl Rivals {
             return None;
         }
         let bet = if way == Way::Contrary { Bet::DontPass } else { Bet::Pass };
-        let key = PeerId(turn.player.0).to_string();
+        let key = PeerId(turn.player.0);
         let own = tournament.position(&key, false);
         let (score, stake) = (own.result.score, tournament.stake());
         let most = turn.table.rules().limits.line.max.0.min(own.limit);

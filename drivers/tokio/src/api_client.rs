@@ -14,14 +14,14 @@ use std::time::Duration;
 
 use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
-    AccountView, BlocksView, ChangeRequest, ChangesView, ChatLines, ChatRequest, ChatView,
-    ConditionView, GroupInvitationRequest, GroupInvitationView, HeaderView, HealthView,
-    HistoryCursor, HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView,
-    IdempotencyKey, InvitationRequest, InvitationView, InvitationWithCode, KeyCopiesRequest,
-    KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView,
-    OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RequestError,
-    RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView, TableSummary,
-    TableView, TransactionRequest, TransactionState, TransactionView,
+    AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
+    GroupInvitationRequest, GroupInvitationView, HeaderView, HealthView, HistoryCursor,
+    HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey,
+    InvitationRequest, InvitationView, InvitationWithCode, KeyCopiesRequest, KeyCopiesView,
+    KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView,
+    PlayedView, PlayerView, ReceiptView, RequestError, RotationRequest, RotationView, SOCKET_NAME,
+    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
+    TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, ApiResponse, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal,
@@ -254,16 +254,6 @@ impl Client {
         table: Option<u32>,
         peer: Option<&str>,
     ) -> Result<LinesView, ClientError> {
-        let lines = self.chat_lines(table, peer).await?.lines;
-        Ok(LinesView { lines: lines.into_iter().map(|it| it.line).collect() })
-    }
-
-    /// Like [`lines_of`](Self::lines_of), with a mark on the host's notices.
-    pub async fn chat_lines(
-        &self,
-        table: Option<u32>,
-        peer: Option<&str>,
-    ) -> Result<ChatLines, ClientError> {
         let room = match (table, peer) {
             (Some(table), _) => format!("tables/{table}"),
             (None, peer) => format!("peers/{}", segment(peer.unwrap_or_default())),

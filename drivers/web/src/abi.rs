@@ -278,14 +278,14 @@ pub extern "C" fn rule() -> u32 {
     instance.answer(read(&input).map(crate::rules::Call::answer))
 }
 
-/// Takes over what an earlier visit has stored as `records` and as `witness`, which the input buffer
-/// has with a space between them. Until then, the page remembers no line bets.
+/// Takes over what an earlier visit has stored as `records` and as `rolls`, which the input buffer
+/// has with a space between them.
 #[unsafe(no_mangle)]
 pub extern "C" fn restore_nights() {
     let Instance { input, page: Some(page), .. } = instance() else { return };
     let stored = String::from_utf8_lossy(input);
-    let (records, witness) = stored.split_once(' ').unwrap_or_default();
-    page.restore_nights(records, witness);
+    let (records, rolls) = stored.split_once(' ').unwrap_or_default();
+    page.restore_nights(records, rolls);
 }
 
 /// Chooses the nights whose scores are checked. The input buffer lists them, the latest last.
@@ -298,7 +298,7 @@ pub extern "C" fn check_nights(now: f64) -> u32 {
     instance.answer(chosen)
 }
 
-/// Outputs the checked scores of the night with this start, or `null` without its record.
+/// Outputs the plan and the checked scores of the night with this start, or `null` without its record.
 #[unsafe(no_mangle)]
 pub extern "C" fn night_report(started_ms: f64) -> u32 {
     let instance = instance();
@@ -306,13 +306,13 @@ pub extern "C" fn night_report(started_ms: f64) -> u32 {
     instance.answer(report)
 }
 
-/// Outputs the file with that night's result, or nothing if it is incomplete. Each line of the input
+/// Outputs the file with that night's result, or nothing while it lacks receipts. Each line of the input
 /// buffer has a player's key, a space and a name.
 #[unsafe(no_mangle)]
 pub extern "C" fn night_proof(started_ms: f64) {
     let Instance { input, output, page, .. } = instance();
     let (started, names) = (BlockTime(started_ms as u64), String::from_utf8_lossy(input));
-    *output = page.as_ref().and_then(|page| page.night_proof(started, &names)).unwrap_or_default();
+    *output = page.as_mut().and_then(|page| page.night_proof(started, &names)).unwrap_or_default();
 }
 
 /// Verifies the receipt in the input buffer.

@@ -19,12 +19,12 @@ use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
 use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::night::GuestInput;
 use bitcraps_protocol::node::QueryError;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
 use crate::scores::Scores;
-use crate::witness::Witnesses;
 
 /// How long the latest header counts as current, so that entries proved for it are served from
 /// cache.
@@ -81,7 +81,6 @@ struct Shared {
     /// Pushed entries below this height are known to be outdated.
     min_height: Height,
     scores: Scores,
-    witnesses: Witnesses,
 }
 
 impl Bridge {
@@ -226,9 +225,10 @@ impl Bridge {
         RefMut::map(self.0.borrow_mut(), |shared| &mut shared.scores)
     }
 
-    /// Borrows the memory of the player's line bets. No other method may be called meanwhile.
-    pub(crate) fn witnesses(&self) -> RefMut<'_, Witnesses> {
-        RefMut::map(self.0.borrow_mut(), |shared| &mut shared.witnesses)
+    /// Passes an event to those checks.
+    pub(crate) fn tell_scores(&self, input: GuestInput<'_>) {
+        let now = self.now();
+        self.scores().handle(now, input);
     }
 
     pub(crate) fn now(&self) -> Time {

@@ -42,7 +42,6 @@ mod tests;
 mod tool;
 mod voucher;
 mod watch;
-mod witness;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};

@@ -271,7 +271,13 @@ impl Page {
             Stage::Joining(joining) => joining.deadline(),
             Stage::Following(node) => node.deadline(),
         };
-        of_node.into_iter().chain(self.bridge.wake_at()).min()
+        let of_scores = self
+            .bridge
+            .scores()
+            .guest
+            .deadline()
+            .filter(|_| matches!(self.stage, Stage::Following(_)));
+        of_node.into_iter().chain(self.bridge.wake_at()).chain(of_scores).min()
     }
 
     /// Whether the script should open links.

@@ -16,6 +16,7 @@ use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Address;
+use bitcraps_protocol::night::GuestInput;
 use bitcraps_protocol::receipt::{Proven, Receipt};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -280,14 +281,15 @@ impl RequestContext {
             let found = proofs::receipt(|it| self.bridge.prove(it), table, round, None).await;
             match found {
                 Ok(found) => {
-                    self.bridge.scores().add_receipt(&found.0);
+                    self.bridge.tell_scores(GuestInput::Receipt(&found.0));
                     return Ok(found);
                 }
                 Err(failure) if failure.code == Code::NotFound => {
-                    self.bridge.scores().note_missing_receipt(table, round);
+                    self.bridge.tell_scores(GuestInput::NoRoll(table, round));
                     return Err(failure);
                 }
                 Err(failure) if failure.code != Code::Busy || attempts == RECEIPT_RETRIES => {
+                    self.bridge.tell_scores(GuestInput::Unavailable(table, round));
                     return Err(failure);
                 }
                 Err(_) => attempts += 1,
@@ -308,12 +310,8 @@ impl RequestContext {
         };
         let roll = operation.roll();
         let operation = operation.into_operation()?;
-        let change = bridge.witnesses().note_operation(&operation);
         let id = bridge.submit(Command::Operate(operation), roll).await?;
         let outcome = bridge.settled(id).await;
-        if let (Some(change), Outcome::Final { height, .. }) = (change, &outcome) {
-            bridge.witnesses().note_final(change, *height);
-        }
         bridge.changed();
         let rolled = match (&outcome, roll) {
             (Outcome::Final { .. }, Some((table, round))) => {

@@ -14,6 +14,7 @@ use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
 use bitcraps_protocol::craps::{Dice, Player, Round, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::night::GuestInput;
 use bitcraps_protocol::time::Time;
 
 use crate::bridge::Bridge;
@@ -109,8 +110,7 @@ impl Watch {
     }
 
     fn on_table(&mut self, header: &Header, entry: Box<TableEntry>) -> bool {
-        self.bridge.scores().note_round(self.id, entry.table.round());
-        self.bridge.witnesses().observe(self.id, header.height, &entry.table);
+        self.bridge.tell_scores(GuestInput::Round(self.id, entry.table.round()));
         let at = next(header.height, header.time);
         let may_roll = [Some(Player(self.player.0)), None]
             .map(|by| entry.table.roll_refusal(by, at).is_none());
@@ -145,7 +145,7 @@ impl Watch {
         let Some(round) = self.unproved else { return false };
         let found = proofs::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
         let Ok((receipt, _)) = found else { return false };
-        self.bridge.scores().add_receipt(&receipt);
+        self.bridge.tell_scores(GuestInput::Receipt(&receipt));
         self.unproved = None;
         true
     }

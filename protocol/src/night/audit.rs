@@ -1,20 +1,21 @@
 //! A guest's check of a tournament: it scores verified receipts itself, and compares the result
 //! with the host's record. It does no I/O.
 //!
-//! The driver passes on each new [`Dossier`] and the table's round, and fetches the receipts that
+//! A [`NightGuest`](super::NightGuest) passes on each new [`Dossier`] and the table's round, and fetches the receipts that
 //! [`Audit::wanted_roll`] names. The audit may run ahead of the record, so the scores go on while the
 //! host is away.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::tournament::MAX_PLAYERS;
 use super::{
-    Alarm, Award, Check, Claim, Dossier, Record, Roll, RulingKind, SeatWitness, Stage, Story,
-    Tournament,
+    Alarm, Award, Check, Claim, Dossier, Record, Roll, Ruling, RulingKind, Stage, Story, Tournament,
 };
+use crate::identity::PeerId;
+use crate::wire::Hash;
 
 /// The most rolls that are scored. The longest tournament has about a tenth as many.
 const MAX_ROLLS: usize = 10_000;
@@ -48,6 +49,8 @@ pub struct Audit {
     /// The result of scoring `rolls` under the latest record.
     own: Tournament,
     story: Story,
+    /// The players whose bets did not count for lack of an entry, each with the first such roll.
+    unlisted: BTreeMap<PeerId, u64>,
     comparison: Comparison,
     /// The differences in the latest comparison that was possible.
     differences: Vec<Alarm>,
@@ -77,6 +80,7 @@ impl Audit {
         let mut audit = Self {
             own: before_first_roll(&dossier),
             story: Story::default(),
+            unlisted: BTreeMap::new(),
             dossier,
             rolls: BTreeMap::new(),
             comparison: Comparison::Pending,
@@ -103,7 +107,8 @@ impl Audit {
 
     /// Replaces the dossier with a later one of the same night.
     pub fn set_dossier(&mut self, dossier: &Dossier) {
-        if *dossier == self.dossier {
+        if dossier.has_same_scores(&self.dossier) {
+            self.dossier = dossier.clone();
             return;
         }
         let (before, now) = (binding(&self.dossier), binding(dossier));
@@ -137,6 +142,14 @@ impl Audit {
         }
     }
 
+    /// Drops the rolls from `round` on, if that of this round has another `id`.
+    pub(super) fn drop_unless(&mut self, round: u64, id: Hash) {
+        if self.rolls.get(&round).is_some_and(|roll| roll.id != id) {
+            self.rolls.split_off(&round);
+            self.score_again();
+        }
+    }
+
     /// Returns the round whose receipt is needed next, at the record's table.
     pub fn wanted_roll(&self) -> Option<u64> {
         let next = self.own.next_roll?;
@@ -151,13 +164,11 @@ impl Audit {
             return;
         }
         self.lacks_signed_roll = false;
-        self.story.add_roll(&mut self.own, &roll);
-        self.rolls.insert(roll.round, roll);
-        self.compare();
+        self.score(roll);
         self.refetch_if_different();
     }
 
-    /// Notes that the wanted roll was not found. If it should exist, it stays wanted, and the driver
+    /// Notes that the wanted roll was not found. If it should exist, it stays wanted, and the caller
     /// tries again later.
     pub fn note_missing_roll(&mut self) {
         let is_signed = self.comparison == Comparison::Pending;
@@ -174,27 +185,39 @@ impl Audit {
         self.rolls.is_empty()
     }
 
-    /// Returns the scores and the verdict; `None` if the host has cancelled the tournament before a
-    /// roll of this chain. A `witness` checks the claims about its own seat.
-    pub fn report(&self, witness: Option<&SeatWitness>) -> Option<Report> {
+    /// Lists the verified rolls that count, in order.
+    pub(super) fn rolls(&self) -> impl Iterator<Item = &Roll> {
+        self.rolls.values()
+    }
+
+    /// Returns the record whose scores are checked.
+    pub(super) fn record(&self) -> &Record {
+        binding(&self.dossier)
+    }
+
+    /// Whether the first roll, if there is one, is from the night that the record names.
+    pub(super) fn is_of_its_night(&self) -> bool {
+        self.rolls().next().is_none_or(|first| self.record().begins_with(first))
+    }
+
+    /// Returns the scores and the verdict; `None` unless a tournament has started on this chain.
+    pub fn report(&self) -> Option<Report> {
         let record = binding(&self.dossier);
         let conflict = self.dossier.conflict();
-        let is_cancelled = self.dossier.latest().stage == Stage::Cancelled;
+        let is_cancelled = !self.dossier.latest().has_started();
         let was_played = record.has_rolls() && self.has_same_rolls();
         if is_cancelled && !was_played && conflict.is_none() {
             return None;
         }
         let mut alarms = Vec::from_iter(conflict.map(|change| Alarm::Conflict { change }));
         alarms.extend(self.differences.iter().cloned());
-        let mut claims = self.rulings(witness, &mut alarms);
+        let mut claims = self.rulings();
         // A closed table has no round to catch up with, so only the last come-out shows the end.
         let is_up_to_date =
             self.own.is_over() || self.own.next_roll >= self.round.or(Some(u64::MAX));
-        // The host must not get its own scores shown by signing rolls that do not exist.
-        let is_computed = self.comparison != Comparison::Pending
-            || is_up_to_date
-            || !self.differences.is_empty()
-            || (self.lacks_signed_roll && !self.has_no_rolls());
+        // A host that withholds receipts must not choose the roll after which a result is checked.
+        let is_computed =
+            self.comparison != Comparison::Pending || is_up_to_date || !self.differences.is_empty();
         let mut tournament = if is_computed { self.own.clone() } else { record.as_signed() };
         tournament.has_ended = record.is_final() || self.has_all_rolls;
         claims.extend(self.doubts(&tournament, alarms.is_empty()));
@@ -206,7 +229,8 @@ impl Audit {
         let rolls = self.rolls.len() as u64;
         let has_all_rolls = is_computed && (is_final || is_up_to_date || self.has_all_rolls);
         let awards = if has_all_rolls { self.story.awards(&tournament) } else { Vec::new() };
-        let check = Check { is_computed, rolls, is_final, alarms, claims };
+        let is_old_record = !(record.terms.has_entry_list && record.terms.is_fair);
+        let check = Check { is_computed, rolls, is_final, alarms, claims, is_old_record };
         Some(Report { tournament, check, awards })
     }
 
@@ -216,40 +240,34 @@ impl Audit {
         &self.story
     }
 
-    /// Lists the rulings that affect a score, and adds the witness's objections to `alarms`.
-    fn rulings(&self, witness: Option<&SeatWitness>, alarms: &mut Vec<Alarm>) -> Vec<Claim> {
+    /// Lists the rulings that affect a score.
+    fn rulings(&self) -> Vec<Claim> {
         let record = binding(&self.dossier);
         let mut claims = Vec::new();
-        for ruling in record.rulings.iter() {
-            let roll = ruling.roll;
-            match ruling.kind {
+        let mut unlisted = self.unlisted.clone();
+        // The host lists a player at the latest when it scores their first roll.
+        unlisted.retain(|_, roll| *roll < record.next_roll || record.is_final());
+        for &Ruling { roll, kind } in record.rulings.iter() {
+            match kind {
+                RulingKind::FreedSeat { .. } | RulingKind::LostRoll
+                    if record.terms.has_entry_list => {}
                 RulingKind::FreedSeat { player, line } => {
-                    let key = player.to_string();
-                    if self.rolls.get(&roll).is_some_and(|roll| roll.has_line_bet(&key)) {
-                        continue;
-                    }
-                    // Until then, the host may correct it, and a restore may have undone it.
-                    let is_settled = roll < record.next_roll && self.has_same_rolls();
-                    // A restore that the witness has missed may have undone its bet. Only a claim
-                    // of no bet is excused, or the host could invent bets by signing a restart.
-                    // The first restart is the tournament's own start.
-                    let mut restarts = record.restarts.iter().skip(1);
-                    let may_be_undone = line == 0 && restarts.any(|restart| restart.roll <= roll);
-                    if is_settled && !may_be_undone {
-                        alarms.extend(witness.and_then(|own| own.objection(player, roll, line)));
-                    }
-                    if line != 0 {
-                        claims.push(Claim::FreedSeat { roll, player: key, line });
+                    if !self.rolls.get(&roll).is_some_and(|roll| roll.has_line_bet(&player)) {
+                        claims.push(Claim::FreedSeat { roll, player, line });
                     }
                 }
                 RulingKind::Excluded(player) => {
-                    claims.push(Claim::Excluded { roll, player: player.to_string() });
+                    claims.push(Claim::Excluded { roll, player });
+                    if unlisted.get(&player) >= Some(&roll) {
+                        unlisted.remove(&player);
+                    }
                 }
                 RulingKind::Included(_) => {}
                 RulingKind::LostRoll => claims.push(Claim::LostRoll { roll }),
             }
         }
-        claims.extend(record.banned.iter().map(|key| Claim::Banned { player: key.to_string() }));
+        claims.extend(unlisted.into_iter().map(|(player, roll)| Claim::Excluded { roll, player }));
+        claims.extend(record.banned.iter().map(|key| Claim::Banned { player: *key }));
         claims
     }
 
@@ -263,9 +281,7 @@ impl Audit {
         if self.lacks_signed_roll && self.comparison == Comparison::Pending {
             claims.extend(self.own.next_roll.map(|roll| Claim::MissingRolls { roll }));
         }
-        // A receipt proves the end of a last hand, so that early end is not just the host's word.
-        let has_closed = self.rolls.values().any(|roll| roll.ends_last_hand);
-        if record.is_final() && !shown.is_over() && !has_closed {
+        if record.is_final() && !shown.is_over() {
             claims.push(Claim::EarlyEnd { played: shown.played });
         }
         if record.is_final() && self.own.next_roll > Some(record.next_roll) {
@@ -283,13 +299,13 @@ impl Audit {
         claims
     }
 
-    /// Whether a roll belongs to the tournament. The next night may have kept the table.
+    /// Whether a roll belongs to the tournament.
     fn counts(&self, roll: u64) -> bool {
         let record = binding(&self.dossier);
         match record.stage {
             Stage::Running | Stage::Ended => true,
-            Stage::Abandoned => roll < record.next_roll,
-            Stage::Cancelled => self.dossier.conflict().is_some(),
+            Stage::Abandoned => roll < record.next_roll || record.terms.has_entry_list,
+            Stage::Ordinary | Stage::Lobby => self.dossier.conflict().is_some(),
         }
     }
 
@@ -297,6 +313,7 @@ impl Audit {
     fn score_again(&mut self) {
         self.own = before_first_roll(&self.dossier);
         self.story = Story::default();
+        self.unlisted.clear();
         self.comparison = Comparison::Pending;
         self.compare();
         let mut known = core::mem::take(&mut self.rolls);
@@ -304,11 +321,21 @@ impl Audit {
             && !self.own.is_over()
             && self.counts(roll.round)
         {
-            self.story.add_roll(&mut self.own, &roll);
-            self.rolls.insert(roll.round, roll);
-            self.compare();
+            self.score(roll);
         }
         self.refetch_if_different();
+    }
+
+    fn score(&mut self, roll: Roll) {
+        for (key, turn) in &roll.turns {
+            // Strangers must not be able to fill the screen.
+            if turn.has_stakes() && self.own.is_excluded(key) && self.unlisted.len() < MAX_PLAYERS {
+                self.unlisted.entry(*key).or_insert(roll.round);
+            }
+        }
+        self.story.add_roll(&mut self.own, &roll);
+        self.rolls.insert(roll.round, roll);
+        self.compare();
     }
 
     /// Compares our scores with the host's, once we have scored the same number of rolls.
@@ -337,9 +364,9 @@ impl Audit {
 }
 
 /// Returns the record to check. Cancelling does not undo a tournament that has been played.
-fn binding(dossier: &Dossier) -> &Record {
+pub(super) fn binding(dossier: &Dossier) -> &Record {
     match dossier.superseded() {
-        Some(played) if dossier.latest().stage == Stage::Cancelled && played.has_rolls() => played,
+        Some(played) if !dossier.latest().has_started() && played.has_rolls() => played,
         Some(_) | None => dossier.latest(),
     }
 }
@@ -371,7 +398,7 @@ fn differences(record: &Record, own: &Tournament) -> Vec<Alarm> {
         if signed == computed {
             return None;
         }
-        Some(Alarm::WrongScore { player: player.clone(), signed, computed })
+        Some(Alarm::WrongScore { player: *player, signed, computed })
     });
     let mut alarms = Vec::from_iter(wrong);
     if record.played != own.played {

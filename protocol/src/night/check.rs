@@ -1,12 +1,13 @@
 //! The result of checking a tournament's scores, and the sentences for it.
 
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Change, ChangeKind, Score, counted};
+use crate::identity::PeerId;
 
 /// A node's verdict on a tournament's scores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,9 +25,12 @@ pub struct Check {
     pub alarms: Vec<Alarm>,
     /// The inputs of the scores that rest on the host's word.
     pub claims: Vec<Claim>,
+    /// Whether the tournament began under 0.8.0, whose records leave more to the host's word.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_old_record: bool,
 }
 
-/// A point in which the host is wrong. Players are given by key.
+/// A point in which the host is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "ScoreAlarm"))]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -35,7 +39,7 @@ pub enum Alarm {
     /// The host has signed another result than the rolls give.
     WrongScore {
         /// The player.
-        player: String,
+        player: PeerId,
         /// The host's result, if it lists the player.
         signed: Option<Score>,
         /// The result of the same rolls, if the player has entered.
@@ -53,19 +57,11 @@ pub enum Alarm {
         /// The contradiction.
         change: Change,
     },
-    /// The host claims another line bet for this device's own freed seat than the device has made.
-    /// It proves nothing to others.
-    WrongSeat {
-        /// The come-out's roll.
-        roll: u64,
-        /// The host's stake on the pass line, minus that on don't pass.
-        signed: i64,
-        /// The same as the device saw it.
-        seen: i64,
-    },
+    /// The rolls are not from the night that the host's record names.
+    OtherNight,
 }
 
-/// An input of the scores that no receipt proves. Players are given by key.
+/// An input of the scores that no receipt proves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "HostClaim"))]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -76,28 +72,28 @@ pub enum Claim {
         /// The come-out's roll.
         roll: u64,
         /// The player.
-        player: String,
+        player: PeerId,
         /// The stake on the pass line, minus that on don't pass.
         line: i64,
     },
-    /// A player was no invited member from this roll on.
+    /// A player was not on the entry list at this roll, so their bets did not count.
     Excluded {
         /// The roll.
         roll: u64,
         /// The player.
-        player: String,
+        player: PeerId,
     },
     /// A player is banned, and gets no place.
     Banned {
         /// The player.
-        player: String,
+        player: PeerId,
     },
     /// A roll does not count, because the host's node lacks it.
     LostRoll {
         /// The roll.
         roll: u64,
     },
-    /// The tournament ended before its last come-out, and no receipt shows that the table closed.
+    /// The tournament ended before its last come-out, at a time of the host's choice.
     EarlyEnd {
         /// The number of come-outs that were played.
         played: u32,
@@ -127,9 +123,17 @@ pub enum Claim {
 }
 
 /// Returns the name of the player with a key.
-pub type Namer<'a> = &'a dyn Fn(&str) -> String;
+pub type Namer<'a> = &'a dyn Fn(&PeerId) -> String;
 
 impl Check {
+    /// Returns a sentence for each point that rests on the host's word.
+    pub fn unproved(&self, name: Namer<'_>) -> Vec<String> {
+        const OLD_RECORD: &str = "The record has the form of release 0.8.0, which proves neither the \
+                                  night's number and start, nor that it lists every returned bet.";
+        let claims = self.claims.iter().map(|claim| claim.describe(name));
+        claims.chain(self.is_old_record.then(|| OLD_RECORD.into())).collect()
+    }
+
     /// Returns one sentence about the scores on display. `place` is such as `on this phone`.
     pub fn summary(&self, place: &str) -> String {
         let rolls = counted(self.rolls, "roll");
@@ -167,27 +171,29 @@ impl Alarm {
             Self::Conflict { change } => {
                 format!("The host has signed two records that differ in {}.", subject(change, name))
             }
-            Self::WrongSeat { roll, signed, seen } => format!(
-                "The host says that you had {} when your seat was freed before roll {roll}, but this \
-                 device had {}.",
-                line_bet(*signed),
-                line_bet(*seen)
-            ),
+            Self::OtherNight => {
+                "The host's record names a night that did not have these rolls.".into()
+            }
         }
     }
 }
 
 impl Claim {
-    /// Returns one sentence.
-    pub fn describe(&self, name: Namer<'_>) -> String {
+    fn describe(&self, name: Namer<'_>) -> String {
         match self {
+            Self::FreedSeat { roll, player, line: 0 } => {
+                format!("{} was offline at roll {roll}, without a line bet.", name(player))
+            }
             Self::FreedSeat { roll, player, line } => format!(
                 "{} was offline at roll {roll}, with {} that still counted.",
                 name(player),
                 line_bet(*line)
             ),
             Self::Excluded { roll, player } => {
-                format!("{} was not an invited member at roll {roll}.", name(player))
+                format!(
+                    "{} was not on the entry list at roll {roll}, and lost any score.",
+                    name(player)
+                )
             }
             Self::Banned { player } => format!("{} is banned, and gets no place.", name(player)),
             Self::LostRoll { roll } => {
@@ -219,7 +225,7 @@ impl Claim {
 }
 
 fn subject(Change { kind, roll, player }: &Change, name: Namer<'_>) -> String {
-    let player = player.as_deref().map(name).unwrap_or_default();
+    let player = player.as_ref().map(name).unwrap_or_default();
     match kind {
         ChangeKind::Terms => "the terms".into(),
         ChangeKind::FreedSeat => format!("the freed seat of {player} at roll {roll}"),
@@ -230,9 +236,5 @@ fn subject(Change { kind, roll, player }: &Change, name: Namer<'_>) -> String {
 }
 
 fn line_bet(line: i64) -> String {
-    match line {
-        0 => "no line bet".to_string(),
-        1.. => format!("{line} on Pass"),
-        ..0 => format!("{} on Don't pass", line.unsigned_abs()),
-    }
+    format!("{} on {}", line.unsigned_abs(), if line > 0 { "Pass" } else { "Don't pass" })
 }

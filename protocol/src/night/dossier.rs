@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Change, ChangeKind, NightId, Record, SignedRecord};
+use super::{Change, ChangeKind, NightId, NightView, Record, Report, SignedRecord, Stage};
 use crate::identity::{NetworkId, SignatureError};
 use crate::wire::{DecodeError, Hash, decode, encode};
 
@@ -63,6 +63,24 @@ impl Dossier {
     /// and otherwise the newest.
     pub fn superseded(&self) -> Option<&Record> {
         self.superseded.as_deref().map(SignedRecord::record)
+    }
+
+    /// Returns the night as the host has signed it, with the scores of this node's `report` instead,
+    /// if it has one.
+    pub fn view(&self, report: Option<&Report>) -> NightView {
+        let record = self.latest();
+        let mut view = record.view.as_deref().cloned().unwrap_or_default();
+        view.results.started_ms = record.night.started.as_millis();
+        let signed = || (record.stage != Stage::Ordinary).then(|| record.as_signed());
+        view.set_tournament(report.map(|report| report.tournament.clone()).or_else(signed));
+        view
+    }
+
+    /// Whether a verdict on this dossier also holds for `other`, because only the plan differs.
+    pub fn has_same_scores(&self, other: &Self) -> bool {
+        let scores =
+            |signed: &SignedRecord| Record { revision: 0, view: None, ..signed.record().clone() };
+        self.records().map(scores).eq(other.records().map(scores))
     }
 
     /// Returns a dossier for each of the superseded and the latest record, in that order.

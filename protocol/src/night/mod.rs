@@ -2,30 +2,27 @@
 //! tournament's stakes, scores and places (`docs/nights.md`).
 //!
 //! ```text
-//!  host:   Scene, Roll ──► Director ──► Action (a transaction), NightPlan (notices), Record
-//!  guest:  Dossier (signed records), Roll (a verified receipt) ──► Audit ──► Report
+//!  NightHost:   the chain, links, commands, receipts ──► operations, and a signed Record
+//!  NightGuest:  the chain, records, receipts ──► a NightView, a Report and a NightProof
 //! ```
 //!
-//! The host's program runs a [`Director`](director::Director), which decides what the host's account
-//! does, and scores a [`Tournament`]. It signs a [`Record`], which nodes pass on
-//! ([`Node::follow_night`](crate::node::Node::follow_night)). Every guest runs an [`Audit`], and a
-//! [`NightProof`] does the same offline. Players are given by their key in hexadecimal, as in the
-//! released JSON.
+//! Both are pure machines with `handle`, `poll` and `deadline`, and a driver only executes their
+//! steps. Nodes pass the records on ([`Node::follow_night`](crate::node::Node::follow_night)).
 
 mod audit;
 mod check;
 pub mod director;
 mod dossier;
+mod guest;
+pub mod host;
 mod places;
 mod plan;
 mod proof;
 mod record;
 mod results;
-mod term;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tournament;
-mod witness;
 
 use alloc::format;
 use alloc::string::String;
@@ -34,27 +31,24 @@ use alloc::vec::Vec;
 pub use self::audit::{Audit, Report};
 pub use self::check::{Alarm, Check, Claim, Namer};
 pub use self::dossier::Dossier;
-pub use self::places::{Contestant, Place, rank};
+pub use self::guest::{ChainNight, GuestInput, GuestSetup, GuestStep, NightGuest};
+pub use self::host::NightHost;
+pub use self::places::{Row, standings};
 pub use self::plan::{
-    BACK, BREAK, BREAKS_OFF, BREAKS_ON, Hold, HoldKind, HostChat, NextBreak, NightGoal, NightPlan,
-    REMATCH, RebuyLimit, STOPPED,
+    BACK, BREAK, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightView, REMATCH, RebuyLimit,
+    is_request,
 };
 pub use self::proof::{NightProof, ProofError};
 pub use self::record::{
     Change, ChangeKind, MAX_RULINGS, NightId, Record, Restart, SignedRecord, Stage,
 };
-#[doc(hidden)]
 pub use self::results::NightResults;
-#[doc(hidden)]
-pub use self::term::{Term, is_signal};
 pub use self::tournament::{
     Award, AwardKind, Chase, Position, Risk, Roll, Ruling, RulingKind, Score, ScoreChange,
-    Standing, Story, StoryEvent, Terms, Totals, Tournament, fair_rules,
+    Standing, Story, StoryEvent, Terms, Totals, Tournament, fair_rules, has_fair_limits,
 };
-pub use self::witness::SeatWitness;
 use crate::craps::{Bet, Dice, Outcome, Player, Table};
-use crate::identity::PeerId;
-use crate::wire::Hash;
+use crate::receipt::Anchor;
 
 /// Returns a player's stake on the pass line, minus that on don't pass.
 pub fn line_of(table: &Table, player: Player) -> i64 {
@@ -72,10 +66,6 @@ pub fn winning_totals(table: &Table, line: Bet) -> Vec<u8> {
         table.rules().outcome(line, table.point(), dice) == Some(Outcome::Win)
     };
     (2..=12).filter(wins).collect()
-}
-
-fn parse_peer(key: &str) -> Option<PeerId> {
-    key.parse::<Hash>().ok().map(|hash| PeerId(hash.0))
 }
 
 /// Formats a number with a noun, which gets an `s` unless the number is 1.

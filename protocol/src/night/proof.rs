@@ -3,17 +3,24 @@
 
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-use super::{Audit, Dossier, Report, Roll};
+use super::audit::binding;
+use super::{Audit, Dossier, Record, Report, Roll};
+use crate::chain::Genesis;
 use crate::consensus::Decided;
 use crate::craps::Round;
 use crate::identity::PeerId;
 use crate::receipt::{Asked, Receipt, Trust, VerifyReceiptError};
-use crate::wire::{DecodeError, Text, decode, encode};
+use crate::wire::{DecodeError, Text, decode, encode, is_cut_short};
 
-/// The host's records of a tournament, and the receipts of its rolls.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The first bytes of a file stored by 0.8.0, which has no genesis.
+const MAGIC_1: &[u8] = b"bitcraps night 1\n";
+const MAGIC_2: &[u8] = b"bitcraps night 2\n";
+
+/// The host's records of a tournament, the receipts of its rolls, and the genesis of its network.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NightProof {
     dossier: Dossier,
     /// The exporter's labels for the players. Nothing proves them.
@@ -21,24 +28,31 @@ pub struct NightProof {
     /// The epoch ends, which the receipts share.
     ends: Vec<Decided>,
     receipts: Vec<Receipt>,
+    genesis: Option<Genesis>,
 }
 
 /// The reason why a [`NightProof`] proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProofError {
-    /// The bytes do not start with [`NightProof::MAGIC`].
-    #[error("it is not a version 1 result of a night")]
+    /// The first line names no known version.
+    #[error("it is not a result of a night that this release can read")]
     Magic,
+    /// The file ends too early.
+    #[error("the file is incomplete: copy or save it again")]
+    Incomplete,
+    /// The file's genesis is invalid.
+    #[error("its genesis is invalid")]
+    Genesis,
     /// The fields are not canonically encoded.
     #[error("its fields are {0}")]
     Malformed(DecodeError),
     /// A record's signature is invalid.
     #[error("the host has not signed this record for this network")]
     Signature,
-    /// The host has made it an ordinary night.
-    #[error("the night was no tournament")]
-    Cancelled,
+    /// The night is an ordinary one, or has not left its lobby.
+    #[error("the night has had no tournament")]
+    NoTournament,
     /// A roll that the record covers has no receipt.
     #[error("the receipt of roll {0} is missing")]
     MissingRoll(u64),
@@ -54,11 +68,14 @@ pub enum ProofError {
     /// The receipts are valid, but the host has scored other rolls.
     #[error("the host's record is about other rolls than these")]
     OtherRolls,
+    /// Nothing shows that the rolls are from the night that the record names.
+    #[error("the rolls are not proved to be from the night that the host's record names")]
+    OtherNight,
 }
 
 impl NightProof {
-    /// The first bytes of the file.
-    pub const MAGIC: &[u8] = b"bitcraps night 1\n";
+    /// The first bytes of the file, in any version.
+    pub const MARK: &[u8] = b"bitcraps night ";
     /// The size limit of the file.
     pub const MAX_BYTES: usize = 64 << 20;
     const LABEL_BYTES: usize = 128;
@@ -66,6 +83,7 @@ impl NightProof {
     /// Collects a result. `receipts` must have their epoch ends, and be those that an [`Audit`] of
     /// `dossier` wants, in that order. Labels that are too long are left out.
     pub fn new<'a>(
+        genesis: Genesis,
         dossier: Dossier,
         mut receipts: Vec<Receipt>,
         labels: impl IntoIterator<Item = (PeerId, &'a str)>,
@@ -74,23 +92,49 @@ impl NightProof {
         let ends = ends.max_by_key(Vec::len).unwrap_or_default();
         let labels =
             labels.into_iter().filter_map(|(key, label)| Some((key, Text::new(label).ok()?)));
-        Self { dossier, labels: labels.collect(), ends, receipts }
+        Self { dossier, labels: labels.collect(), ends, receipts, genesis: Some(genesis) }
     }
 
     /// Encodes the file.
     pub fn encode(&self) -> Vec<u8> {
-        [Self::MAGIC, &encode(self)].concat()
+        let fields = encode(&(&self.dossier, &self.labels, &self.ends, &self.receipts));
+        match &self.genesis {
+            Some(genesis) => [MAGIC_2, &fields, &encode(genesis)].concat(),
+            None => [MAGIC_1, &fields].concat(),
+        }
     }
 
-    /// Decodes a file without verifying it.
+    /// Decodes a file. It checks the genesis, and verifies nothing else.
     pub fn decode(bytes: &[u8]) -> Result<Self, ProofError> {
-        let fields = bytes.strip_prefix(Self::MAGIC).ok_or(ProofError::Magic)?;
-        decode(fields, Self::MAX_BYTES).map_err(ProofError::Malformed)
+        let ((dossier, labels, ends, receipts), genesis) =
+            match bytes.split_at_checked(MAGIC_2.len()) {
+                Some((MAGIC_1, rest)) => (fields(rest)?, None),
+                Some((MAGIC_2, rest)) => {
+                    fields(rest).map(|(fields, genesis)| (fields, Some(genesis)))?
+                }
+                None if MAGIC_2.starts_with(bytes) => return Err(ProofError::Incomplete),
+                Some(_) | None => return Err(ProofError::Magic),
+            };
+        genesis.as_ref().map(Genesis::check).transpose().map_err(|_| ProofError::Genesis)?;
+        // Whoever wrote the file must not choose which of its records is the latest.
+        let dossier = Dossier::normalised(&dossier);
+        Ok(Self { dossier, labels, ends, receipts, genesis })
+    }
+
+    /// Returns the genesis that the exporter has added. Only a node or a link of the game can confirm
+    /// that it is the game's.
+    pub const fn genesis(&self) -> Option<&Genesis> {
+        self.genesis.as_ref()
     }
 
     /// Returns the host's records.
     pub const fn dossier(&self) -> &Dossier {
         &self.dossier
+    }
+
+    /// Returns the record whose scores are proved.
+    pub fn record(&self) -> &Record {
+        binding(&self.dossier)
     }
 
     /// Returns the exporter's label for a player, which is not proved.
@@ -115,8 +159,8 @@ impl NightProof {
             Trust::End(end) => end.block.header.network,
         };
         self.dossier.verify(network).map_err(|_| ProofError::Signature)?;
-        let record = self.dossier.latest();
-        let mut audit = Audit::new(self.dossier.normalised(), None).without_refetch();
+        let record = self.record();
+        let mut audit = Audit::new(self.dossier.clone(), None).without_refetch();
         for receipt in self.receipts() {
             let round = receipt.claim.round.0;
             let wanted = audit.wanted_roll().ok_or(ProofError::ExtraRoll(round))?;
@@ -137,10 +181,20 @@ impl NightProof {
         if !audit.has_same_rolls() {
             return Err(ProofError::OtherRolls);
         }
+        if !audit.is_of_its_night() {
+            return Err(ProofError::OtherNight);
+        }
         // The file cannot show that a table without a signed end has closed.
         if record.is_final() {
             audit.note_missing_roll();
         }
-        audit.report(None).ok_or(ProofError::Cancelled)
+        audit.report().ok_or(ProofError::NoTournament)
     }
+}
+
+fn fields<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, ProofError> {
+    decode(bytes, NightProof::MAX_BYTES).map_err(|error| match is_cut_short::<T>(bytes) {
+        true => ProofError::Incomplete,
+        false => ProofError::Malformed(error),
+    })
 }

@@ -1,26 +1,29 @@
-//! A tournament's record: all that its scores need beside the receipts, signed by the host
-//! (`docs/nights.md`, The record).
+//! A night's record: its plan, and all that a tournament's scores need beside the receipts, signed by
+//! the host (`docs/nights.md`, The record).
 //!
 //! The host signs a new revision after every change. A restore can take the host's state back, so a
 //! record also lists the points from which that state was continued. An honest host never changes
 //! what lies before them.
 
-use alloc::string::{String, ToString as _};
+mod encoding;
+
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::tournament::MAX_PLAYERS;
-use super::{Ruling, RulingKind, Score, Terms, Tournament};
+use super::{Anchor, NightView, Roll, Ruling, RulingKind, Score, Terms, Tournament};
 use crate::chain::TableId;
 use crate::identity::{Context, Epoch, Keypair, NetworkId, PeerId, Signature, SignatureError};
 use crate::time::BlockTime;
 use crate::wire::{List, encode};
 
-/// The most rulings in a record. The host stops signing after that, and guests can no longer tell
-/// whether their scores are final.
+/// The most rulings in a record. A player needs one to enter, and only the host causes more.
 pub const MAX_RULINGS: usize = 1024;
 pub(super) const MAX_RESTARTS: usize = 64;
+/// The size limit of a signed record. A dossier has up to four.
+const MAX_BYTES: usize = 71 * 1024;
 const TAG: &[u8] = b"bitcraps/1/night-record";
 
 /// The identity of a night. Unlike its number, the start differs after a restore has undone it.
@@ -32,8 +35,8 @@ pub struct NightId {
     pub started: BlockTime,
 }
 
-/// The host's account of a tournament, up to a roll.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The host's account of a night, up to a roll. An ordinary night has no terms, rulings or scores.
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Record {
     /// The night.
@@ -62,6 +65,10 @@ pub struct Record {
     pub played: u32,
     /// The host's scores after those rolls.
     pub scores: List<(PeerId, Score), MAX_PLAYERS>,
+    /// The proof of the night, once the scores include a roll.
+    pub anchor: Option<Anchor>,
+    /// The plan and the results, without the tournament; `None` as stored by 0.8.0.
+    pub view: Option<Box<NightView>>,
 }
 
 /// A start of the host's program, or another point from which it has scored anew.
@@ -74,7 +81,7 @@ pub struct Restart {
     pub roll: u64,
 }
 
-/// The progress of a tournament.
+/// The progress of a night's tournament.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Stage {
@@ -82,10 +89,12 @@ pub enum Stage {
     Running,
     /// The table has closed, and all its rolls are scored.
     Ended,
-    /// The next night began before that. Later rolls do not count.
+    /// The next night began before that. Later rolls do not count. Stored by 0.8.0.
     Abandoned,
-    /// The host has made it an ordinary night, before the first roll.
-    Cancelled,
+    /// The night is no tournament.
+    Ordinary,
+    /// The host has not started it, and may still choose other terms.
+    Lobby,
 }
 
 /// A [`Record`] with its host's signature, which may not be verified yet.
@@ -104,8 +113,8 @@ pub struct Change {
     pub kind: ChangeKind,
     /// The first roll that it affects.
     pub roll: u64,
-    /// The key of the player whom it concerns.
-    pub player: Option<String>,
+    /// The player whom it concerns.
+    pub player: Option<PeerId>,
 }
 
 /// The subject of a [`Change`].
@@ -133,14 +142,33 @@ impl Record {
         SignedRecord { record: self, signature }
     }
 
-    /// Whether the host will sign nothing further, unless it is restored.
+    /// Whether the host will sign no other scores, unless it is restored.
     pub const fn is_final(&self) -> bool {
         matches!(self.stage, Stage::Ended | Stage::Abandoned)
     }
 
+    /// Whether the record has the night's results, of a tournament or not.
+    pub fn is_complete(&self) -> bool {
+        let is_closed = self.view.as_ref().is_some_and(|view| view.results.closed.is_some());
+        self.is_final() || self.stage == Stage::Ordinary && is_closed
+    }
+
+    /// Whether the night is a tournament that has left its lobby.
+    pub const fn has_started(&self) -> bool {
+        !matches!(self.stage, Stage::Ordinary | Stage::Lobby)
+    }
+
     /// Whether the scores include a roll.
-    pub(super) const fn has_rolls(&self) -> bool {
-        self.next_roll > self.terms.first_roll && !matches!(self.stage, Stage::Cancelled)
+    pub const fn has_rolls(&self) -> bool {
+        self.next_roll > self.terms.first_roll && self.has_started()
+    }
+
+    /// Whether `first` can be the first roll of the night that the record names.
+    pub(super) fn begins_with(&self, first: &Roll) -> bool {
+        if !self.terms.has_entry_list {
+            return first.block.is_none_or(|(time, _)| time >= self.night.started);
+        }
+        first.is_of(self.anchor.as_ref(), self.night, self.number, self.table)
     }
 
     /// Returns the tournament with the host's scores, which are not checked.
@@ -154,16 +182,19 @@ impl Record {
     /// Returns the tournament with its terms, rulings and bans, ready for the rolls.
     pub(super) fn before_first_roll(&self) -> Tournament {
         let mut tournament = Tournament::on(self.terms).with_rulings(&self.rulings);
-        tournament.banned = self.banned.iter().map(PeerId::to_string).collect();
+        tournament.banned = self.banned.iter().copied().collect();
         tournament
     }
 
     /// Returns the first point in which this record contradicts an `earlier` one of its night.
     pub fn change_from(&self, earlier: &Self) -> Option<Change> {
         let change = |kind, roll| Some(Change { kind, roll, player: None });
-        let frame = |record: &Self| {
-            (record.terms, record.number, record.table, record.stage == Stage::Cancelled)
-        };
+        // A plan binds the host to nothing.
+        if earlier.view.is_some() && !earlier.has_started() {
+            return None;
+        }
+        let frame =
+            |record: &Self| (record.terms, record.number, record.table, record.has_started());
         if frame(self) != frame(earlier) {
             return change(ChangeKind::Terms, self.terms.first_roll.min(earlier.terms.first_roll));
         }
@@ -211,9 +242,13 @@ impl SignedRecord {
         &self.record
     }
 
-    /// Verifies that the night's host has signed the record for this network.
+    /// Verifies that the night's host has signed the record for this network, and that it is not
+    /// too large to pass on.
     pub fn verify(&self, network: NetworkId) -> Result<(), SignatureError> {
         let bytes = encode(&self.record);
+        if bytes.len() > MAX_BYTES {
+            return Err(SignatureError);
+        }
         self.record.night.host.verify_tagged(TAG, &context(network), &bytes, &self.signature)
     }
 
@@ -232,7 +267,7 @@ impl Change {
             }
             RulingKind::LostRoll => (ChangeKind::Rolls, None),
         };
-        Self { kind, roll: ruling.roll, player: player.as_ref().map(PeerId::to_string) }
+        Self { kind, roll: ruling.roll, player }
     }
 }
 

@@ -1,60 +1,50 @@
 //! A night's results that the chain does not show: who has bet, who was late, and the scores.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
 
 use serde::{Deserialize, Serialize};
 
-use super::{HostChat, Term, Tournament};
+use super::Tournament;
+use super::plan::only_in_json;
+use crate::identity::PeerId;
 
-/// The host's record of a night's bettors and closing buy-ins. Players are given by key or,
-/// if the record is from notices, by its first digits.
+/// The inputs of a night's [standings](super::standings), beside the chain's.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NightResults {
     /// The start of the night, which identifies it.
     pub started_ms: u64,
     /// The players who had a bet decided.
-    pub bettors: BTreeSet<String>,
+    pub bettors: BTreeSet<PeerId>,
     /// The night's players and their buy-ins when the table closed.
-    pub closed: Option<BTreeMap<String, u64>>,
+    pub closed: Option<BTreeMap<PeerId, u64>>,
+    /// Their net winnings then, which the chain drops if the host forgets a member.
+    #[serde(default)]
+    pub nets: BTreeMap<PeerId, i64>,
     /// The players who bet in time for a place, once the last counted roll is over.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contenders: Option<BTreeSet<String>>,
+    #[serde(default)]
+    pub contenders: Option<BTreeSet<PeerId>>,
     /// The chips that players got from outside the game, until the table closed.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub received: BTreeMap<String, u64>,
+    #[serde(default)]
+    pub received: BTreeMap<PeerId, u64>,
     /// The terms and scores, if the night is a tournament.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, with = "only_in_json")]
     pub tournament: Option<Tournament>,
 }
 
 impl NightResults {
-    /// Returns the results that the host has announced in `lines`, the chat of the game's table.
-    pub fn from_chat<G: HostChat>(game: &G, started_ms: u64, lines: &[G::Line]) -> Self {
-        let mut results = Self { started_ms, ..Self::default() };
-        for term in game.host_texts(lines).into_iter().rev().filter_map(Term::parse) {
-            match term {
-                Term::Contenders(keys) => results.contenders = keys,
-                Term::Received(chips) => results.received = chips,
-                Term::Tournament(latest) => results.tournament = latest,
-                Term::Lobby(_) | Term::EqualChips(_) | Term::Offline(_) => {}
-            }
+    /// Adds what a restore has `lost` of this night, apart from its tournament. The close is taken
+    /// over only if the night `is_over`, and the result says whether it was.
+    pub(super) fn recover(&mut self, lost: &Self, is_over: bool) -> bool {
+        self.bettors.extend(&lost.bettors);
+        let has_close = is_over && lost.closed.is_some();
+        if has_close {
+            let (bettors, tournament) =
+                (core::mem::take(&mut self.bettors), self.tournament.take());
+            *self = Self { bettors, tournament, ..lost.clone() };
+        } else if self.closed.is_none() && self.contenders.is_none() {
+            // The next step drops them if the count is not over.
+            self.contenders.clone_from(&lost.contenders);
         }
-        results
-    }
-
-    /// Whether the player with this key cannot get a place: for betting too late or, in a
-    /// tournament, for skipping too many come-outs or being banned.
-    pub fn is_late(&self, key: &str) -> bool {
-        if let Some(tournament) = &self.tournament {
-            return tournament.score(key).is_some() && !tournament.position(key, false).has_place;
-        }
-        let is_listed = |keys: &BTreeSet<String>| keys.iter().any(|digits| key.starts_with(digits));
-        self.contenders.as_ref().is_some_and(|keys| !is_listed(keys))
-    }
-
-    /// Returns the chips that the player with this key has received, if any.
-    pub fn received_by(&self, key: &str) -> Option<u64> {
-        self.received.iter().find(|(digits, _)| key.starts_with(*digits)).map(|(_, chips)| *chips)
+        has_close
     }
 }

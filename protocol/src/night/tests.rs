@@ -1,8 +1,10 @@
 //! A host's records against a guest's audit, and the files and messages that carry them.
 
 mod dossier;
+mod guest;
 mod honest;
 mod lies;
+mod places;
 mod proof;
 mod rules;
 mod world;
@@ -11,17 +13,23 @@ use alloc::string::{String, ToString as _};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use self::world::{ANNA, BEN, CLEO, HOST, STRANGER, World, key, peer};
+use self::world::{ANNA, BEN, CLEO, HOST, STRANGER, World, peer};
 use super::director::{Action, Director, Input, Settings};
 use super::*;
-use crate::identity::NetworkId;
+use crate::identity::{NetworkId, PeerId};
 use crate::testing::{TABLE, keypair};
 use crate::time::BlockTime;
-use crate::wire::List;
+use crate::wire::{Hash, List};
 
 const NETWORK: NetworkId = Hash([1; 32]);
-const TERMS: Terms =
-    Terms { chips: 500, stakes: [10, 25, 50], come_outs: 2, first_roll: 1, is_fair: false };
+const TERMS: Terms = Terms {
+    chips: 500,
+    stakes: [10, 25, 50],
+    come_outs: 2,
+    first_roll: 1,
+    is_fair: false,
+    has_entry_list: false,
+};
 
 /// Returns the record of a tournament before its first roll.
 pub(crate) fn record(night: NightId, revision: u64) -> Record {
@@ -39,10 +47,12 @@ pub(crate) fn record(night: NightId, revision: u64) -> Record {
         rolls_hash: Hash::default(),
         played: 0,
         scores: List::default(),
+        anchor: None,
+        view: None,
     }
 }
 
-/// Returns a dossier with a value in every field of its record.
+/// Returns a dossier stored by 0.8.0, with a value in every field of its record.
 pub(crate) fn golden_dossier() -> Dossier {
     let [anna, ben] = [ANNA, BEN].map(peer);
     let kinds = [
@@ -72,7 +82,7 @@ fn list<T, const MAX: usize>(items: impl IntoIterator<Item = T>) -> List<T, MAX>
 }
 
 fn change(kind: ChangeKind, roll: u64, player: Option<u8>) -> Change {
-    Change { kind, roll, player: player.map(key) }
+    Change { kind, roll, player: player.map(peer) }
 }
 
 /// Adds a restart that accounts for any change.

@@ -5,7 +5,6 @@
 
 mod awards;
 mod fair;
-mod notice;
 mod player;
 mod roll;
 mod rulings;
@@ -21,7 +20,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 pub use self::awards::{Award, AwardKind};
-pub use self::fair::fair_rules;
+pub use self::fair::{fair_rules, has_fair_limits};
 pub use self::player::{Chase, Position, Risk, Standing};
 pub use self::roll::Roll;
 use self::roll::Turn;
@@ -29,6 +28,7 @@ use self::rulings::{Admission, FreedSeat};
 pub use self::rulings::{Ruling, RulingKind};
 pub use self::story::{ScoreChange, Story, StoryEvent, Totals};
 use crate::craps::{Dice, Table};
+use crate::identity::PeerId;
 use crate::wire::Hash;
 
 const ROUNDS: u32 = 3;
@@ -48,31 +48,35 @@ pub struct Tournament {
     pub come_outs: u32,
     /// The number of come-outs whose line bets are decided.
     pub played: u32,
-    /// The table's round of the first roll that the scores lack. Only the host's node knows it.
+    /// The table's round of the first roll that the scores lack.
     pub next_roll: Option<u64>,
-    /// The players who have entered, by key. Other nodes than the host's have only its first digits.
-    pub scores: BTreeMap<String, Score>,
+    /// The players who have entered.
+    pub scores: BTreeMap<PeerId, Score>,
     /// Whether it has the fair terms: limits on the bets, a latecomer's start that ignores the other
     /// scores, and a roll-off between equal scores. Only a tournament that began under 0.8.0 or
     /// earlier can lack them.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub is_fair: bool,
+    /// Whether only the players whom the host has listed compete, and every roll and bet counts as
+    /// its receipt shows it. Only a tournament that began under 0.8.0 or earlier lacks that.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub has_entry_list: bool,
     /// Whether the table has closed. A place then needs half of the come-outs that were played.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub has_ended: bool,
     /// The keys of the players who are banned from the table, and so get no place.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub banned: BTreeSet<String>,
+    pub banned: BTreeSet<PeerId>,
     /// The hash of the scored rolls, in hexadecimal. It also decides a roll-off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rolls_hash: Option<String>,
-    /// The seats that the host has freed before a come-out.
+    /// The seats that the host has freed before a come-out, as stored by 0.8.0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     freed: Vec<FreedSeat>,
     /// The changes of who may compete, in the order of their rolls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     admissions: Vec<Admission>,
-    /// The rolls that do not count, because the host's node lacks their blocks.
+    /// The rolls that do not count, as stored by 0.8.0.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     lost_rolls: BTreeSet<u64>,
 }
@@ -91,7 +95,7 @@ pub struct Score {
 }
 
 /// The terms of a [`Tournament`], which its first roll fixes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Terms {
     /// The score with which everybody starts.
@@ -104,6 +108,9 @@ pub struct Terms {
     pub first_roll: u64,
     /// As [`Tournament::is_fair`].
     pub is_fair: bool,
+    /// As [`Tournament::has_entry_list`].
+    #[serde(default)]
+    pub has_entry_list: bool,
 }
 
 impl Tournament {
@@ -122,6 +129,7 @@ impl Tournament {
             next_roll: Some(terms.first_roll),
             scores: BTreeMap::new(),
             is_fair: terms.is_fair,
+            has_entry_list: terms.has_entry_list,
             has_ended: false,
             banned: BTreeSet::new(),
             rolls_hash: None,
@@ -132,8 +140,8 @@ impl Tournament {
     }
 
     pub(super) const fn terms(&self, first_roll: u64) -> Terms {
-        let Self { chips, stakes, come_outs, is_fair, .. } = *self;
-        Terms { chips, stakes, come_outs, first_roll, is_fair }
+        let Self { chips, stakes, come_outs, is_fair, has_entry_list, .. } = *self;
+        Terms { chips, stakes, come_outs, first_roll, is_fair, has_entry_list }
     }
 
     /// Clears the scores after a restore has set the table back to `round`, so that the rolls can
@@ -163,6 +171,7 @@ impl Tournament {
         if self.is_over() {
             return;
         }
+        let roll = &*roll.counted_by(self);
         let mut turns = roll.turns.clone();
         self.add_freed_seats(&mut turns, roll);
         turns.retain(|key, _| !self.is_excluded(key));
@@ -181,7 +190,7 @@ impl Tournament {
     /// Takes over the results that the host has signed, without checking them.
     pub(super) fn assume(&mut self, record: &super::Record) {
         (self.played, self.next_roll) = (record.played, Some(record.next_roll));
-        self.scores = record.scores.iter().map(|(key, score)| (key.to_string(), *score)).collect();
+        self.scores = record.scores.iter().copied().collect();
         self.rolls_hash = Some(record.rolls_hash.to_string());
         // The record does not say whether the latest come-out is decided.
         self.freed.iter_mut().for_each(|seat| seat.is_over = seat.roll < record.next_roll);
@@ -217,13 +226,13 @@ impl Tournament {
     }
 
     /// Returns the result of the player with this key, once they have entered.
-    pub fn score(&self, key: &str) -> Option<Score> {
-        self.scores.iter().find(|(digits, _)| key.starts_with(*digits)).map(|(_, score)| *score)
+    pub fn score(&self, key: &PeerId) -> Option<Score> {
+        self.scores.get(key).copied()
     }
 
     /// Returns the chips that a player can have on the table at a come-out, with winnings that
     /// count in full. [`position`](Self::position) also covers a point.
-    pub fn limit(&self, key: &str) -> u64 {
+    pub fn limit(&self, key: &PeerId) -> u64 {
         self.position(key, false).limit
     }
 
@@ -254,12 +263,12 @@ impl Tournament {
         ]
     }
 
-    fn score_roll(&mut self, turns: &BTreeMap<String, Turn>, is_come_out: bool) {
+    fn score_roll(&mut self, turns: &BTreeMap<PeerId, Turn>, is_come_out: bool) {
         // A player who enters during a point has missed its come-out too.
         let entry = self.entry(self.played + u32::from(!is_come_out));
         for key in turns.keys() {
             if self.scores.len() < MAX_PLAYERS && !self.scores.contains_key(key) {
-                self.scores.insert(key.clone(), entry);
+                self.scores.insert(*key, entry);
             }
         }
         let stake = self.stake();

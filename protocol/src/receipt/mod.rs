@@ -19,6 +19,7 @@
 //! holds the same bytes in hexadecimal next to their decoded content. `verify.py` in this
 //! directory is an independent verifier for the same format.
 
+mod anchor;
 mod history;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod model;
@@ -39,6 +40,7 @@ use crate::craps::{Chips, Dice, Moment, Player, Round, Rules, Settlement};
 use crate::identity::PeerId;
 use crate::wire::{DecodeError, List, decode, encode, limits};
 
+pub use anchor::Anchor;
 pub use history::History;
 pub use rolls::{BYTES, BuildReceiptError, Material, ROLLS, Rolls, Thrown};
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use super::*;
 use crate::chain::{Body, Operation};
 use crate::consensus::Finalization;
 use crate::craps::Bet;
-use crate::identity::{Context, Epoch, Keypair};
+use crate::identity::{Context, Keypair};
 use crate::testing::{GenesisBuilder, TABLE, TestChain, finalization, quick_rules};
 use crate::wire::Text;
 
@@ -33,6 +33,16 @@ pub(crate) fn keypair(index: u16) -> Keypair {
 
 impl Net {
     pub(crate) fn new(size: u16, name: &str) -> Self {
+        Self::with(size, name, |_| {})
+    }
+
+    /// A network whose rules have games.
+    #[cfg(test)]
+    pub(crate) fn hosted(size: u16, name: &str) -> Self {
+        Self::with(size, name, |net| net.ledger.upgrade(crate::chain::rules::NEWEST))
+    }
+
+    fn with(size: u16, name: &str, prepare: fn(&mut Self)) -> Self {
         let keys: Vec<Keypair> = (0..size).map(keypair).collect();
         let genesis = GenesisBuilder::new(&keys).fund(&keys, 100_000).name(name);
         let genesis = genesis.time(1_000_000).dealt(3).build();
@@ -48,6 +58,7 @@ impl Net {
             history,
             dice: Vec::new(),
         };
+        prepare(&mut net);
         let rules = quick_rules();
         let open = Operation::OpenTable { name: Text::new("t").unwrap(), rules, bank: Chips(9000) };
         net.act(0, open);
@@ -113,7 +124,7 @@ impl Net {
 
     /// The signatures of so many validators under a block.
     pub(crate) fn sign_with(&self, header: &Header, voters: u16) -> Finalization {
-        let context = Context { network: self.ledger.genesis.network(), epoch: Epoch(0) };
+        let context = Context { network: self.ledger.genesis.network(), epoch: header.epoch };
         finalization(header, &context, &self.ledger.validators[..voters.into()])
     }
 

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::Deserialize;
 
+use super::Anchor;
 use super::{Claim, MAX_HEADERS, Receipt, Throw, payouts, settle};
 use crate::beacon::{Coin, CoinId, CoinProof, CoinProofError, DiceKey};
 use crate::block::{BlockHash, Header, View};
@@ -62,6 +63,8 @@ struct CachedRoll {
     /// Stored encoded: a decoded table takes several times as much memory.
     evidence: Arc<Bytes>,
     coin: Option<Arc<CoinProof>>,
+    /// Set if it may be the first roll of a night.
+    anchor: Option<Arc<Anchor>>,
 }
 
 /// The Merkle proofs against the state and the body of the roll's block.
@@ -84,6 +87,7 @@ pub struct Material {
     finalization: Arc<Finalization>,
     evidence: Arc<Bytes>,
     coin: Arc<CoinProof>,
+    anchor: Option<Arc<Anchor>>,
 }
 
 /// The data needed to recompute a recent roll's settlement. It is not a proof.
@@ -279,6 +283,7 @@ impl Rolls {
             finalization,
             evidence,
             coin: None,
+            anchor: self.anchor(roll, table.owner, state),
         };
         // A redraw replaces the frozen roll.
         if let Some(frozen) = self.kept.insert(roll, kept) {
@@ -289,6 +294,19 @@ impl Rolls {
         self.order.push_back(roll);
         self.awaited.insert((header.view, roll));
         self.forget_beyond(ROLLS, BYTES);
+    }
+
+    /// Proves the game of `owner` for a roll at its table, unless an earlier roll of that night is
+    /// cached.
+    fn anchor(&self, roll: (TableId, Round), owner: PeerId, state: &State) -> Option<Arc<Anchor>> {
+        let (table, Round(round)) = roll;
+        let game = state.game(&owner).filter(|game| game.table == table)?;
+        let before = self.kept.get(&(table, Round(round.saturating_sub(1))));
+        if before.is_some_and(|before| before.header.time >= game.started) {
+            return None;
+        }
+        let (entry, proof) = state.prove(&StateKey::Game(owner))?;
+        Some(Arc::new(Anchor::new(entry, &proof)))
     }
 
     /// Evicts the oldest rolls until at most `rolls` rolls and `bytes` bytes of proofs remain.
@@ -354,6 +372,7 @@ impl Rolls {
             finalization: kept.finalization.clone().ok_or(BuildReceiptError::Unsigned)?,
             evidence: kept.evidence.clone(),
             coin,
+            anchor: kept.anchor.clone(),
         })
     }
 
@@ -424,6 +443,11 @@ impl Material {
     /// The hash of the block that contains the throw.
     pub fn block(&self) -> BlockHash {
         self.header.hash()
+    }
+
+    /// The proof of the roll's night. Every night's first roll has one.
+    pub fn anchor(&self) -> Option<Anchor> {
+        self.anchor.as_deref().cloned()
     }
 
     /// Builds the receipt for `player`, or for no particular player. Verifies every coin share,

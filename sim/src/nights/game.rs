@@ -3,33 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use bitcraps_protocol::chain::game::GameOperation;
-use bitcraps_protocol::chain::{Operation, TableAction};
 use bitcraps_protocol::craps::Table;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::night::director::{Action, Input, Scene};
-use bitcraps_protocol::night::{NightId, Record};
+use bitcraps_protocol::night::host::{Command, Input};
 use bitcraps_protocol::node::{HaltCause, JournalState};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaws;
-use bitcraps_protocol::time::{BlockTime, Time};
+use bitcraps_protocol::time::Time;
 
 use super::guest::Guest;
 use super::host::Host;
-use super::liar::{self, Forgery, Liar};
+use super::liar::Liar;
 use super::network::{HOST, Network, Process, Storage};
-use super::plan::{ChainCopy, DirectorCopy, Incident, Plan, millis};
+use super::plan::{ChainCopy, DirectorCopy, Incident, Order, Plan, millis};
 use super::verdict::Facts;
 use crate::checks::{Check, Violation};
-use crate::oracle::nights::line_bet;
+use crate::oracle::nights::awaits_come_out;
 
 /// The interval between the steps of the programs.
 const TICK: Duration = Duration::from_millis(50);
 const DIAL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time for which the host waits in the lobby.
-const LOBBY_TIME: Duration = Duration::from_secs(3);
-/// The longest time that an aimed absence waits for its line bet.
+pub(super) const LOBBY_TIME: Duration = Duration::from_secs(3);
+/// The longest time that an aimed incident waits for its line bet.
 const AIM_TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest time from the last incident to the close of the table.
 const PLAY_TIMEOUT: Duration = Duration::from_secs(600);
@@ -49,22 +46,30 @@ pub(super) struct Game {
     pub(super) counters: BTreeMap<&'static str, u64>,
     pub(super) log: Vec<String>,
     /// The number of the current night, from 1.
-    number: u32,
+    pub(super) number: u32,
+    /// The number of the night that the host wants, which may be the one after it.
+    pub(super) latest_number: u32,
+    /// The lengths of a round that the host has chosen at any time.
+    pub(super) chosen_come_outs: BTreeSet<u32>,
+    /// The height at which the host's node last asked for records.
+    pub(super) followed_at: u64,
     /// The content of the file `nights`.
-    stored: Option<String>,
-    backup: Option<(Storage, Option<String>)>,
+    pub(super) stored: Option<String>,
+    pub(super) backup: Option<(Storage, Option<String>)>,
     incidents: VecDeque<(Duration, Incident)>,
     /// The time of the latest incident, or of the lobby's opening.
-    incident_at: Option<Time>,
+    pub(super) incident_at: Option<Time>,
     /// The time since which the table has waited for the host's start.
-    waiting_since: Option<Time>,
+    pub(super) waiting_since: Option<Time>,
     host_returns_at: Time,
+    /// Whether the host's program will then begin the next night, even if the table is open.
+    starts_next: bool,
     /// The time for which the host will be down after it has stored its next change.
-    crash_after_store: Option<Duration>,
-    /// The host's own operations, which wait for its program.
-    orders: Vec<Operation>,
+    pub(super) crash_after_store: Option<Duration>,
+    /// The orders that wait for the host's program.
+    pub(super) orders: Vec<Order>,
     /// The round that the table had before a restore whose result is not known yet.
-    round_before_restore: Option<u64>,
+    pub(super) round_before_restore: Option<u64>,
     /// Whether the chain has gone back on any night. A guest may be told only on the next.
     has_gone_back: bool,
     next_dial: Time,
@@ -78,10 +83,7 @@ pub(super) struct Person {
     pub(super) key: PeerId,
     /// The program, once the guest has arrived.
     pub(super) guest: Option<Guest>,
-    /// The round and the line bet that the guest saw last before an absence. It is dropped once the
-    /// guest may be unsure of it.
-    pub(super) certain_line: Option<(u64, i64)>,
-    joins: bool,
+    pub(super) joins: bool,
     returns_at: Time,
 }
 
@@ -93,13 +95,13 @@ impl Game {
             machine,
             key: network.machines[machine].address.peer,
             guest: None,
-            certain_line: None,
             joins: false,
             returns_at: Time::ZERO,
         });
         Self {
             people: people.collect(),
             log: vec![format!("{plan:?}")],
+            chosen_come_outs: BTreeSet::from([plan.come_outs]),
             plan,
             network,
             host: None,
@@ -107,12 +109,15 @@ impl Game {
             facts: Facts::default(),
             counters: BTreeMap::new(),
             number: 0,
+            latest_number: 0,
+            followed_at: 0,
             stored: None,
             backup: None,
             incidents: VecDeque::new(),
             incident_at: None,
             waiting_since: None,
             host_returns_at: Time::ZERO,
+            starts_next: false,
             crash_after_store: None,
             orders: Vec::new(),
             round_before_restore: None,
@@ -130,13 +135,15 @@ impl Game {
         (1..self.plan.validators).for_each(|index| self.network.start(index));
         for night in self.plan.nights.clone() {
             self.number += 1;
+            self.latest_number = self.number;
+            self.orders.clear();
             self.count("tournament");
             self.count_if(self.number > 1, "rematch");
             (self.incidents, self.incident_at) = (night.incidents.into(), None);
             (self.backup, self.crash_after_store) = (None, None);
             (self.liar, self.facts) = (night.lie.map(Liar::new), Facts::default());
             for (person, plan) in self.people.iter_mut().zip(&self.plan.guests) {
-                (person.joins, person.certain_line) = (!plan.is_stranger, None);
+                person.joins = !plan.is_stranger;
             }
             self.play_night()?;
         }
@@ -162,7 +169,7 @@ impl Game {
         Some(&self.network.node(HOST)?.state().table(self.facts.night?.1)?.table)
     }
 
-    fn note(&mut self, text: impl std::fmt::Display) {
+    pub(super) fn note(&mut self, text: impl std::fmt::Display) {
         self.log.push(format!("{:>8} ms  {text}", self.network.now.as_micros() / 1_000));
     }
 
@@ -179,7 +186,9 @@ impl Game {
                 troubled_at = now;
             }
             let has_begun = self.host.as_ref().is_some_and(|host| host.began_at.is_some());
-            if is_troubled || !has_begun || self.facts.night.is_none() || self.table().is_some() {
+            let is_open = self.facts.night.is_none() || self.table().is_some();
+            let awaits_next = self.latest_number > self.number && !self.has_next_night();
+            if is_troubled || !has_begun || is_open || awaits_next {
                 open_at = now;
                 if now > troubled_at + PLAY_TIMEOUT {
                     let waiting_for = self.network.node(HOST).map(|node| node.waiting_for());
@@ -206,8 +215,14 @@ impl Game {
         self.inflict_next();
         if self.host.is_none() && end >= self.host_returns_at {
             self.note("the host starts");
+            self.network.stop(HOST);
             self.network.start(HOST);
-            self.host = Some(Host::new(self.stored.as_deref(), self.flaws));
+            let number = if std::mem::take(&mut self.starts_next) {
+                self.latest_number
+            } else {
+                self.number
+            };
+            self.host = Some(Host::new(number, self.flaws));
         }
         if end >= self.next_dial {
             self.next_dial = end + DIAL_INTERVAL;
@@ -218,133 +233,6 @@ impl Game {
         self.check_alarms()?;
         self.check_first_stakes()?;
         self.check_pace()
-    }
-
-    fn step_host(&mut self) {
-        let Some(host) = &mut self.host else { return };
-        if !host.is_due(&mut self.network) {
-            return;
-        }
-        let Some(node) = self.network.node(HOST) else { return };
-        if !host.open_night(node, &self.plan, self.number) {
-            return;
-        }
-        if self.backup.is_none() {
-            // The start of a night causes a backup, before the director has seen that night.
-            self.backup = Some((self.network.machines[HOST].copy(), self.stored.clone()));
-        }
-        let (own, now) = (node.address().peer, self.network.now);
-        let game = node.state().game(&own).expect("the night has begun");
-        let waiting = game.invitation.iter().flat_map(|link| link.waiting.first().copied());
-        self.orders.extend(waiting.map(|player| GameOperation::Admit { player }.into()));
-        let latest = host.director.results().next_back();
-        let is_blank = latest.is_none_or(|own| own.started_ms != game.started.as_millis());
-        let is_first_step = host.began_at.is_none();
-        let Some(scene) = host.read(&self.network, &self.plan, self.liar.is_none()) else { return };
-        let (night, table) =
-            (NightId { host: own, started: BlockTime(scene.started_ms) }, game.table);
-        self.facts.night = Some((night, table));
-        self.incident_at.get_or_insert(now);
-        self.facts.opened_at.get_or_insert(now);
-        // A restore can undo the start, and a director without its state opens the lobby again.
-        let is_paused = scene.table.as_ref().is_some_and(|table| table.is_paused);
-        let is_waiting = is_paused && host.director.plan(&scene).hold.is_none();
-        self.waiting_since = is_waiting.then(|| self.waiting_since.unwrap_or(now));
-        let starts = self.waiting_since.take_if(|since| now >= *since + LOBBY_TIME).is_some();
-        let input = if starts { Input::StartChosen } else { Input::Tick };
-        // An older state takes a later rest for the host's own pause, which the host then ends.
-        let actions = host.director.handle(&scene, input).unwrap_or_else(|_| vec![Action::Resume]);
-        let has_tournament = host.director.tournament().is_some();
-        // A backup can be from after a loss of the state, and before a guest had returned the record.
-        let resumes_loss = is_first_step
-            && self.facts.has_lost_state
-            && host.director.plan(&scene).first_round > Some(1);
-        let json = serde_json::to_string(&host.director).expect("a director is JSON");
-        let has_changed = self.stored.as_ref() != Some(&json);
-        self.stored = Some(json);
-        self.note_step(&scene, &actions);
-        if is_blank && self.facts.is_restored || resumes_loss {
-            self.note_lost_state();
-        }
-        if !has_tournament && self.facts.may_be_lost && scene.table.is_some() {
-            // Nothing else would end an ordinary night.
-            self.orders.push(Operation::CloseTable { table });
-        }
-        if let Some(span) = self.crash_after_store.take_if(|_| has_changed) {
-            self.count("host crashed before signing");
-            return self.stop_host(span);
-        }
-        let Some(host) = &mut self.host else { return };
-        for action in actions {
-            host.perform(&self.network, &self.plan, table, action);
-        }
-        self.orders.drain(..).for_each(|operation| host.submit(operation));
-        host.new_records(own).into_iter().for_each(|record| self.publish(record));
-        self.network.follow_night(HOST, night);
-    }
-
-    /// Notes the facts of a step for the verdict.
-    fn note_step(&mut self, scene: &Scene, actions: &[Action]) {
-        let round = scene.table.as_ref().map(|table| table.round);
-        if !actions.is_empty() {
-            self.note(format_args!("round {round:?}: {actions:?}"));
-        }
-        let hold = self.host.as_ref().and_then(|host| host.director.plan(scene).hold);
-        self.count_if(actions.contains(&Action::Pause) && hold.is_some(), "table rested");
-        self.count_if(actions.contains(&Action::RestartBetting), "betting time restarted");
-        if let Some(before) = self.round_before_restore.take() {
-            let is_undone = round.is_some_and(|round| round < before);
-            self.count(if is_undone { "restore undid rolls" } else { "friend returned rolls" });
-            self.facts.has_undone_rolls |= is_undone;
-        }
-        let Some(table) = self.table() else { return };
-        let is_freed = |key: &PeerId| actions.contains(&Action::Unseat(key.to_string()));
-        let keys = self.people.iter().map(|person| person.key);
-        let freed = keys.filter(|key| is_freed(key) && table.point().is_none());
-        let freed = Vec::from_iter(freed.map(|key| (table.round().0, key, line_bet(table, key))));
-        let removed = BTreeSet::from_iter(table.removed().iter().map(|player| PeerId(player.0)));
-        self.facts.freed.extend(freed);
-        self.facts.banned = self.facts.expelled.intersection(&removed).copied().collect();
-    }
-
-    /// Notes that the director knows nothing of tonight, and whether a guest's record must restore it.
-    fn note_lost_state(&mut self) {
-        let mut records = self.people.iter().filter_map(|person| self.record_at(person.machine));
-        let has_record = records.any(|record| record.next_roll > record.terms.first_roll);
-        self.facts.may_be_lost |= !has_record || self.facts.has_undone_rolls;
-        self.facts.has_lost_state = true;
-    }
-
-    fn publish(&mut self, truth: Record) {
-        let is_tonight = Some(truth.night) == self.facts.night.map(|(night, _)| night);
-        let forgery = match &mut self.liar {
-            Some(liar) if is_tonight => liar.forge(&self.network, &truth),
-            Some(_) | None => Forgery::Publish(truth.clone()),
-        };
-        let record = match forgery {
-            Forgery::Publish(record) => record,
-            Forgery::Replace(record) => {
-                self.network.stop(HOST);
-                self.network.machines[HOST].storage.dossiers.clear();
-                self.network.start(HOST);
-                record
-            }
-            Forgery::Whisper(record) => {
-                let dossier = liar::sign(&self.network, record);
-                self.network.add_records(self.people[0].machine, &dossier);
-                truth
-            }
-            Forgery::Withhold => return,
-        };
-        let Record { revision, stage, next_roll, restarts, rulings, banned, .. } = &record;
-        self.note(format_args!(
-            "signs {revision}: {stage:?} before roll {next_roll}, {restarts:?} {rulings:?} {banned:?}"
-        ));
-        self.network.call(HOST, |process, now| {
-            if let Process::Full(node) = process {
-                node.publish_night_record(now, record).expect("it is the host's record");
-            }
-        });
     }
 
     fn step_guest(&mut self, index: usize) -> Result<(), Violation> {
@@ -370,7 +258,6 @@ impl Game {
             self.count("guest reset after a restore");
             self.network.stop(machine);
             // Its bets may be undone, so it drops all but the host's records, as the page does.
-            self.people[index].guest = None;
             let storage = &mut self.network.machines[machine].storage;
             *storage = Storage { dossiers: storage.dossiers.clone(), ..Storage::default() };
             self.start_guest(index);
@@ -378,24 +265,15 @@ impl Game {
         let person = &mut self.people[index];
         let is_online = now >= person.returns_at;
         self.network.machines[machine].is_online = is_online;
-        let Some(guest) = &mut person.guest else { return Ok(()) };
-        guest.step(&mut self.network, person.joins);
-        let is_back = is_online && !self.network.machines[machine].links.is_empty();
-        let (round, is_betting) = (guest.round(), guest.is_betting());
-        let host_round = self.table().map(|table| table.round().0);
-        self.people[index].certain_line.take_if(|(certain, _)| {
-            let may_see_seat = is_back && host_round.is_none_or(|own| own == *certain);
-            round == Some(*certain) && (is_betting || may_see_seat)
-        });
+        if let Some(guest) = &mut person.guest {
+            guest.step(&mut self.network, person.joins);
+        }
         Ok(())
     }
 
-    /// Starts a guest's program, with the witness of the one before it.
     fn start_guest(&mut self, index: usize) {
-        let person = &mut self.people[index];
-        let mut guest = Guest::new(person.machine, Rng::new(self.rng.bytes32()), self.flaws);
-        guest.witness = person.guest.take().and_then(|earlier| earlier.witness);
-        (person.guest, person.certain_line) = (Some(guest), None);
+        let (person, rng) = (&mut self.people[index], Rng::new(self.rng.bytes32()));
+        person.guest = Some(Guest::new(&self.network, person.machine, rng, self.flaws));
         self.network.start(person.machine);
     }
 
@@ -407,10 +285,20 @@ impl Game {
         if now < since + delay {
             return;
         }
-        if let Incident::Absence { guest, is_aimed: true, .. } = incident
-            && self.seen_line(guest).is_none()
-            && now < since + delay + AIM_TIMEOUT
-        {
+        let target = match incident {
+            Incident::Absence { guest, is_aimed: true, .. } => Some(Some(self.people[guest].key)),
+            Incident::Order { order: Order::Ban { guest }, is_aimed: true } => {
+                Some(Some(self.people[guest].key))
+            }
+            Incident::Order { is_aimed: true, .. } => {
+                Some(self.table().and_then(Table::shooter).map(|player| PeerId(player.0)))
+            }
+            _ => None,
+        };
+        let has_stake = |key: Option<PeerId>| {
+            self.table().zip(key).is_some_and(|(table, key)| awaits_come_out(table, key))
+        };
+        if target.is_some_and(|key| !has_stake(key)) && now < since + delay + AIM_TIMEOUT {
             return;
         }
         self.incidents.pop_front();
@@ -420,8 +308,6 @@ impl Game {
     }
 
     fn inflict(&mut self, incident: Incident) {
-        let (_, table) = self.facts.night.expect("incidents follow the lobby's opening");
-        let manage = |action| Operation::Manage { table, action };
         match incident {
             Incident::Absence { guest, span, .. } => self.send_away(guest, span),
             Incident::Outage { spared, span } => {
@@ -429,14 +315,11 @@ impl Game {
                 others.for_each(|guest| self.send_away(guest, span));
             }
             Incident::Reload { guest, keeps_data } => {
-                let Person { machine, guest: Some(program), .. } = &mut self.people[guest] else {
-                    return;
-                };
-                self.network.stop(*machine);
+                let Person { machine, guest: Some(_), .. } = self.people[guest] else { return };
+                self.network.stop(machine);
                 if !keeps_data {
-                    program.witness = None;
-                    let storage = &mut self.network.machines[*machine].storage;
-                    (storage.header, storage.dossiers) = (None, Vec::new());
+                    let storage = &mut self.network.machines[machine].storage;
+                    (storage.header, storage.dossiers, storage.rolls) = Default::default();
                     self.facts.has_dropped_records = true;
                     self.facts.may_lose_ban |= self.facts.is_restored;
                     // Then a host without its state may find no record.
@@ -454,38 +337,34 @@ impl Game {
                 self.backup = Some((self.network.machines[HOST].copy(), self.stored.clone()));
             }
             Incident::Restore { chain, director } => self.restore(chain, director),
-            Incident::Ban { guest } => {
-                let player = self.people[guest].key;
-                self.facts.expelled.insert(player);
-                self.orders.push(manage(TableAction::Remove { player }));
+            Incident::Stall { span, is_announced } => self.stall(span, is_announced),
+            Incident::Order { order, .. } => self.orders.push(order),
+            Incident::NextNight { stall } => {
+                self.latest_number += 1;
+                if let Some(span) = stall {
+                    self.stall(span, false);
+                    self.starts_next = true;
+                }
             }
-            Incident::Forget { guest, rejoins } => {
-                let player = self.people[guest].key;
-                self.people[guest].joins = rejoins;
-                self.facts.forgotten.insert(player);
-                self.orders.push(GameOperation::Forget { player }.into());
-            }
-            Incident::LastHand => self.orders.push(manage(TableAction::LastHand { called: true })),
-            Incident::Close => self.orders.push(Operation::CloseTable { table }),
         }
     }
 
-    fn seen_line(&self, guest: usize) -> Option<(u64, i64)> {
-        let person = &self.people[guest];
-        person.guest.as_ref()?.seen_line(person.key)
+    fn stall(&mut self, span: Duration, is_announced: bool) {
+        if is_announced {
+            self.give(Input::Command(0, Command::Stop));
+        }
+        self.facts.has_restarted = true;
+        (self.host, self.host_returns_at) = (None, self.network.now + span);
     }
 
     fn send_away(&mut self, guest: usize, span: Duration) {
-        let line = self.seen_line(guest);
         let person = &mut self.people[guest];
-        if std::mem::take(&mut self.network.machines[person.machine].is_online) {
-            person.certain_line = line.or(person.certain_line);
-        }
+        self.network.machines[person.machine].is_online = false;
         person.returns_at = person.returns_at.max(self.network.now + span);
         self.network.disconnect(person.machine);
     }
 
-    fn stop_host(&mut self, span: Duration) {
+    pub(super) fn stop_host(&mut self, span: Duration) {
         self.network.stop(HOST);
         self.facts.has_restarted = true;
         (self.host, self.host_returns_at) = (None, self.network.now + span);
@@ -495,6 +374,7 @@ impl Game {
         let (mut storage, stored) = self.backup.clone().expect("a night begins with a backup");
         if chain != ChainCopy::Current {
             self.has_gone_back = true;
+            self.facts.line_bets.clear();
             let records = self.people.iter().filter_map(|person| self.record_at(person.machine));
             let round = records.map(|record| record.next_roll).max();
             self.round_before_restore = round.max(self.table().map(|table| table.round().0));

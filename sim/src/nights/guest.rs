@@ -1,6 +1,7 @@
-//! A guest's program: it plays from what its own node proves, and checks the scores with a real
-//! [`Audit`] and [`SeatWitness`].
+//! A guest's program: it plays from what its own node proves, and executes the steps of the real
+//! [`NightGuest`].
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
@@ -8,19 +9,19 @@ use bitcraps_protocol::chain::game::{Claim, Game, GameOperation};
 use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::{Bet, Chips, Number, Phase, Player, Round, Table};
 use bitcraps_protocol::event::{Action, Command, CommandId, Notice};
-use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Query, Unavailable};
-use bitcraps_protocol::night::{Audit, NightId, Report, SeatWitness};
+use bitcraps_protocol::night::{
+    ChainNight, Dossier, GuestInput, GuestSetup, GuestStep, NightGuest, NightId, Report,
+};
 use bitcraps_protocol::node::{LightOutput, QueryError, RequestId, SubmissionId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaws;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::List;
 
-use super::host::{fetch_roll, roll_of};
+use super::host::fetch_receipt;
 use super::network::{HOST, Network, Process};
 use super::plan::{millis, one_in, pick};
-use crate::oracle::nights::line_bet;
 use crate::workload::games::link;
 
 /// Bets with their amounts.
@@ -36,17 +37,16 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// One run of the program, from its start to a reload.
 pub(super) struct Guest {
-    /// The latest scores and verdict, of the night that the guest's node shows.
-    pub(super) report: Option<(NightId, Report)>,
-    /// The witness and its table. A reload may keep it.
-    pub(super) witness: Option<(TableId, SeatWitness)>,
+    pub(super) nights: NightGuest,
+    /// The scores and the verdict of each tournament, as they were last shown.
+    pub(super) reports: BTreeMap<NightId, Report>,
     machine: usize,
     view: View,
-    /// Whether anything has changed since the report.
-    is_stale: bool,
-    audit: Option<Audit>,
-    request: Option<RequestId>,
-    next_request: Time,
+    /// The night and the records that the machine was given last.
+    night: Option<ChainNight>,
+    dossiers: Vec<Dossier>,
+    /// The rolls for which the light node has asked.
+    requests: Vec<(RequestId, TableId, Round)>,
     pending: Option<Pending>,
     /// The bets that are yet to be made in a round, and the time at which it was first seen.
     turn: Option<(Round, Time, Bets)>,
@@ -54,7 +54,6 @@ pub(super) struct Guest {
     /// The time that the guest takes to read before the night's first roll.
     reading_time: Duration,
     rng: Rng,
-    flaws: Flaws,
 }
 
 /// The proved state that a guest has.
@@ -72,13 +71,13 @@ struct Pending {
     submission: Option<SubmissionId>,
     id: Option<CommandId>,
     done_at: Option<Height>,
-    /// The round, if it is a line bet.
-    bet_round: Option<u64>,
     deadline: Time,
 }
 
 impl Guest {
-    pub(super) fn new(machine: usize, rng: Rng, flaws: Flaws) -> Self {
+    pub(super) fn new(network: &Network, machine: usize, rng: Rng, flaws: Flaws) -> Self {
+        let (is_light, rolls) =
+            (network.machines[machine].is_light, &network.machines[machine].storage.rolls);
         let mut reading = rng.fork("reading");
         let is_slow = one_in(&mut reading, 12);
         Self {
@@ -87,40 +86,28 @@ impl Guest {
             } else {
                 Duration::ZERO
             },
-            report: None,
-            witness: None,
+            nights: NightGuest::new(GuestSetup { is_light, keeps_receipts: true, rolls })
+                .with_flaws(flaws),
+            reports: BTreeMap::new(),
             machine,
             view: View::default(),
-            is_stale: false,
-            audit: None,
-            request: None,
-            next_request: Time::ZERO,
+            night: None,
+            dossiers: Vec::new(),
+            requests: Vec::new(),
             pending: None,
             turn: None,
             next_move: Time::ZERO,
             rng,
-            flaws,
         }
     }
 
     /// Reads the node, checks the scores, and makes a move. Only a guest who `joins` uses the link.
     pub(super) fn step(&mut self, network: &mut Network, joins: bool) {
-        let own = network.machines[self.machine].address.peer;
         let height = self.view.height;
         self.read_state(network);
         self.read_outputs(network);
-        self.is_stale |= self.view.height != height;
-        let Some(game) = &self.view.game else { return };
-        let night = NightId { host: network.machines[HOST].address.peer, started: game.started };
-        if self.view.height != height {
-            network.follow_night(self.machine, night);
-        }
-        if let Some((id, Some(table))) = &self.view.table {
-            self.witness.take_if(|(witnessed, _)| witnessed != id);
-            let (_, witness) = self.witness.get_or_insert_with(|| (*id, SeatWitness::new(own)));
-            witness.observe(table, self.view.height);
-        }
-        self.check_scores(network, night);
+        self.feed(network, self.view.height != height);
+        self.execute(network);
         let is_online = network.machines[self.machine].is_online;
         if is_online && self.pending.is_none() && network.now >= self.next_move {
             self.next_move = network.now + millis(&mut self.rng, 600);
@@ -130,30 +117,10 @@ impl Guest {
         }
     }
 
-    /// Returns the round and the line bet, if the guest has seen it on the table before a come-out.
-    pub(super) fn seen_line(&self, own: PeerId) -> Option<(u64, i64)> {
-        let table = self.view.table.as_ref()?.1.as_ref()?;
-        let is_betting = matches!(table.phase(), Phase::Betting { .. });
-        let line = line_bet(table, own);
-        let is_settled = self.pending.is_none() && !self.is_betting();
-        let is_up = is_betting && table.point().is_none() && line != 0 && is_settled;
-        is_up.then_some((table.round().0, line))
-    }
-
     /// Whether the guest has seen the first come-out, and has yet to act on it.
     pub(super) fn is_reading(&self, now: Time) -> bool {
         let turn = self.turn.as_ref();
         turn.is_some_and(|(round, since, _)| round.0 == 1 && now < *since + self.reading_time)
-    }
-
-    /// Whether a line bet is under way.
-    pub(super) fn is_betting(&self) -> bool {
-        self.witness.as_ref().is_some_and(|(_, witness)| witness.is_betting())
-    }
-
-    /// Returns the round of the table that the guest sees.
-    pub(super) fn round(&self) -> Option<u64> {
-        Some(self.view.table.as_ref()?.1.as_ref()?.round().0)
     }
 
     fn read_state(&mut self, network: &mut Network) {
@@ -187,8 +154,17 @@ impl Guest {
     fn read_outputs(&mut self, network: &mut Network) {
         for output in std::mem::take(&mut network.machines[self.machine].outputs) {
             match output {
-                LightOutput::Answer { question, answer } if self.request == Some(question) => {
-                    self.on_receipt(network.now, answer);
+                LightOutput::Answer { question, answer } => {
+                    let request = self.requests.extract_if(.., |(id, ..)| *id == question).next();
+                    let Some((_, table, round)) = request else { continue };
+                    let input = match &answer {
+                        Ok(Proven::Receipt(receipt, _)) => GuestInput::Receipt(receipt),
+                        Err(QueryError::Lack(Unavailable::Unknown)) => {
+                            GuestInput::NoRoll(table, round)
+                        }
+                        Ok(_) | Err(_) => GuestInput::Unavailable(table, round),
+                    };
+                    self.nights.handle(network.now, input);
                 }
                 LightOutput::Submitted { submission, answer } => {
                     let is_own = |own: &&mut Pending| own.submission == Some(submission);
@@ -199,17 +175,12 @@ impl Guest {
                 LightOutput::Action(Action::Notify(Notice::Done { id, height, .. })) => {
                     if let Some(pending) = self.pending.as_mut().filter(|own| own.id == Some(id)) {
                         pending.done_at = Some(height);
-                        if let Some((round, (_, witness))) =
-                            pending.bet_round.zip(self.witness.as_mut())
-                        {
-                            witness.note_final(round, height);
-                        }
                     }
                 }
                 LightOutput::Action(Action::Notify(Notice::Failed { id, .. })) => {
                     self.pending.take_if(|pending| pending.id == Some(id));
                 }
-                LightOutput::Answer { .. } | LightOutput::Action(_) | LightOutput::Keep(_) => {}
+                LightOutput::Action(_) | LightOutput::Keep(_) => {}
             }
         }
         self.pending.take_if(|pending| {
@@ -218,61 +189,66 @@ impl Guest {
         });
     }
 
-    fn on_receipt(&mut self, now: Time, answer: Result<Proven, QueryError>) {
-        (self.request, self.is_stale) = (None, true);
-        let Some(audit) = &mut self.audit else { return };
-        if let Ok(Proven::Receipt(receipt, _)) = &answer {
-            return audit.add_roll(roll_of(receipt, self.flaws));
+    /// Tells the machine what the node has learnt.
+    fn feed(&mut self, network: &Network, has_block: bool) {
+        let (Some(game), Some((id, table))) = (&self.view.game, &self.view.table) else { return };
+        let (host, now) = (network.machines[HOST].address.peer, network.now);
+        let night = NightId { host, started: game.started };
+        let night = ChainNight { id: night, table: *id, is_open: table.is_some() };
+        if self.night.replace(night) != Some(night) {
+            self.dossiers.clear();
+            self.turn = None;
+            self.nights.handle(now, GuestInput::Nights(&[night]));
         }
-        if matches!(answer, Err(QueryError::Lack(Unavailable::Unknown))) {
-            audit.note_missing_roll();
+        if has_block {
+            self.nights.handle(now, GuestInput::Block);
         }
-        self.next_request = now + RETRY_DELAY;
+        if let Some(table) = table {
+            self.nights.handle(now, GuestInput::Round(*id, table.round()));
+        }
+        let dossiers = network.machines[self.machine].dossiers();
+        if !dossiers.iter().copied().eq(&self.dossiers) {
+            self.dossiers = dossiers.into_iter().cloned().collect();
+            self.dossiers.iter().for_each(|own| self.nights.handle(now, GuestInput::Records(own)));
+        }
+        if self.nights.deadline().is_some_and(|at| at <= now) {
+            self.nights.handle(now, GuestInput::Tick);
+        }
     }
 
-    fn check_scores(&mut self, network: &mut Network, night: NightId) {
-        if self.audit.take_if(|audit| audit.dossier().night() != night).is_some() {
-            (self.report, self.request, self.turn) = (None, None, None);
-        }
-        let Some(dossier) = network.machines[self.machine].records(night) else { return };
-        let Some((table, _)) = self.view.table else { return };
-        let round = self.round();
-        self.is_stale |= self.audit.as_ref().is_none_or(|audit| audit.dossier() != dossier);
-        let audit = self.audit.get_or_insert_with(|| Audit::new(dossier.clone(), round));
-        audit.set_dossier(dossier);
-        audit.set_round(round);
-        while let Some(round) = audit.wanted_roll()
-            && self.request.is_none()
-            && network.now >= self.next_request
-        {
-            self.is_stale = true;
-            let is_served = network.call(self.machine, |process, now| match process {
-                Process::Full(node) => match fetch_roll(node, table, round, self.flaws) {
-                    Ok(Some(roll)) => {
-                        audit.add_roll(roll);
-                        true
-                    }
-                    Ok(None) => {
-                        audit.note_missing_roll();
-                        false
-                    }
-                    Err(_) => false,
-                },
-                Process::Light(node) => {
-                    let query = Query::Receipt { table, round: Round(round), player: None };
-                    self.request = node.ask(now, query).ok();
-                    self.request.is_some()
+    fn execute(&mut self, network: &mut Network) {
+        while let Some(step) = self.nights.poll() {
+            match step {
+                GuestStep::Follow(night) => network.follow_night(self.machine, night),
+                GuestStep::FetchRoll(table, round) => self.fetch(network, table, round),
+                // The network stores the node's own.
+                GuestStep::StoreRecords => {}
+                GuestStep::StoreRolls => {
+                    network.machines[self.machine].storage.rolls = self.nights.encode_rolls()
                 }
-            });
-            if is_served != Some(true) {
-                self.next_request = network.now + RETRY_DELAY;
+                GuestStep::Show => {
+                    let reports =
+                        self.nights.nights().filter_map(|id| Some((id, self.nights.report(id)?)));
+                    self.reports = reports.collect();
+                }
             }
         }
-        if std::mem::take(&mut self.is_stale) {
-            let witness = self.witness.as_ref().filter(|(witnessed, _)| *witnessed == table);
-            let report = audit.report(witness.map(|(_, witness)| witness));
-            self.report = report.map(|report| (night, report));
-        }
+    }
+
+    fn fetch(&mut self, network: &mut Network, table: TableId, round: Round) {
+        network.call(self.machine, |process, now| match process {
+            Process::Full(node) => match fetch_receipt(node, table, round.0) {
+                Ok(Some(receipt)) => self.nights.handle(now, GuestInput::Receipt(&receipt)),
+                Ok(None) => self.nights.handle(now, GuestInput::NoRoll(table, round)),
+                Err(_) => self.nights.handle(now, GuestInput::Unavailable(table, round)),
+            },
+            Process::Light(node) => {
+                match node.ask(now, Query::Receipt { table, round, player: None }) {
+                    Ok(request) => self.requests.push((request, table, round)),
+                    Err(_) => self.nights.handle(now, GuestInput::Unavailable(table, round)),
+                }
+            }
+        });
     }
 
     fn choose(&mut self, network: &Network, joins: bool) -> Option<Operation> {
@@ -294,7 +270,8 @@ impl Guest {
         if table.is_paused() || !matches!(table.phase(), Phase::Betting { .. }) {
             return None;
         }
-        let stake = self.report.as_ref().map_or(game.buy_in.0 / 50, |own| own.1.tournament.stake());
+        let report = self.reports.get(&NightId { host, started: game.started });
+        let stake = report.map_or(game.buy_in.0 / 50, |report| report.tournament.stake());
         let most = self.view.balance.min(table.rules().limits.line.max.0);
         self.turn.take_if(|(seen, ..)| *seen != round);
         let (_, since, bets) = self.turn.get_or_insert_with(|| {
@@ -328,13 +305,6 @@ impl Guest {
     }
 
     fn submit(&mut self, network: &mut Network, operation: Operation) {
-        let mut bet_round = None;
-        if let Operation::Bet { round, bet: Bet::Pass | Bet::DontPass, .. } = operation
-            && let Some((_, witness)) = &mut self.witness
-        {
-            witness.note_bet(round.0);
-            bet_round = Some(round.0);
-        }
         let command = Command::Operate(operation);
         let submitted = network.call(self.machine, |process, now| match process {
             Process::Full(node) => node.submit(now, command).map(|id| (None, Some(id))),
@@ -342,7 +312,7 @@ impl Guest {
         });
         if let Some(Ok((submission, id))) = submitted {
             let deadline = network.now + OPERATION_TIMEOUT;
-            self.pending = Some(Pending { submission, id, done_at: None, bet_round, deadline });
+            self.pending = Some(Pending { submission, id, done_at: None, deadline });
         }
     }
 }

@@ -1,17 +1,19 @@
-//! The host's program: it opens the nights, and drives the real [`Director`] in the order in which
-//! `bitcraps host` does.
+//! The host's program: it opens a night as `bitcraps host` does, and then executes the steps of the
+//! real [`NightHost`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
-use bitcraps_protocol::chain::{Operation, TableAction, TableId, rules};
+use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::{Operation, TableAction, TableEntry, TableId, rules};
 use bitcraps_protocol::craps::{Chips, Round, Rules};
-use bitcraps_protocol::event::{Command, CommandId};
-use bitcraps_protocol::identity::{Address, PeerId};
-use bitcraps_protocol::night::director::{Action, Director, Linked, Presence, Scene, Settings};
-use bitcraps_protocol::night::{Audit, Dossier, NightId, Record, Roll, fair_rules};
-use bitcraps_protocol::node::Node;
+use bitcraps_protocol::event::{Action, Command as NodeCommand, CommandId, Notice};
+use bitcraps_protocol::night::director::Settings;
+use bitcraps_protocol::night::host::{
+    Command, Fetched, Finished, Input, Link, Setup, Shown, Sight, Step,
+};
+use bitcraps_protocol::night::{NightHost, NightId, Record, fair_rules};
+use bitcraps_protocol::node::{LightOutput, Node};
 use bitcraps_protocol::receipt::{BuildReceiptError, Receipt};
 use bitcraps_protocol::simulation::Flaws;
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -22,22 +24,34 @@ use super::plan::Plan;
 use crate::workload::games::link;
 
 const BANK: Chips = Chips(1_000_000);
-/// The interval between steps while no block arrives.
-const STEP_INTERVAL: Duration = Duration::from_secs(1);
+/// The time after which a machine that awaits an answer counts as blocked.
+const BLOCKED_AFTER: Duration = Duration::from_secs(2);
 
-/// One run of the program, from its start to a crash.
+/// One run of the program, from its start to its stop.
+#[derive(Default)]
 pub(super) struct Host {
-    pub(super) director: Director,
-    /// The records that the node has signed last.
-    pub(super) published: Vec<Record>,
-    /// The time of the first step.
+    /// The night after the latest step.
+    pub(super) shown: Option<Shown>,
+    /// The machine's latest record of each night.
+    pub(super) published: BTreeMap<NightId, Record>,
+    /// The time at which the machine started.
     pub(super) began_at: Option<Time>,
-    presence: Presence,
-    /// The operations of the latest step. Those of one group are submitted together.
-    queue: VecDeque<Vec<Operation>>,
-    pending: Vec<CommandId>,
-    next_step: Time,
-    height: u64,
+    /// The host's commands that have no reply yet.
+    pub(super) commands: BTreeMap<u64, Command>,
+    /// The inputs that the machine has yet to get.
+    pub(super) inputs: VecDeque<Input>,
+    machine: Option<NightHost>,
+    /// The number of the night that is being opened.
+    opening: Option<u32>,
+    /// The transactions of the start or of the machine's step, and whether one was refused.
+    awaited: Option<(Vec<CommandId>, bool)>,
+    /// The transactions of the host's own operations.
+    own: Vec<CommandId>,
+    last_command: u64,
+    /// The node's height and links at the latest input, and the game with its table.
+    seen: (u64, Vec<usize>),
+    entries: Option<(Game, Option<TableEntry>)>,
+    idle_at: Time,
     flaws: Flaws,
 }
 
@@ -45,211 +59,166 @@ pub(super) struct Host {
 pub(super) struct Busy;
 
 impl Host {
-    /// Starts from the content of the file `nights`.
-    pub(super) fn new(stored: Option<&str>, flaws: Flaws) -> Self {
-        let parse = |json| serde_json::from_str(json).expect("a director reads its own state");
-        let director: Director = stored.map(parse).unwrap_or_default();
-        Self {
-            presence: Presence::of(&director, Time::ZERO),
-            director,
-            published: Vec::new(),
-            began_at: None,
-            queue: VecDeque::new(),
-            pending: Vec::new(),
-            next_step: Time::ZERO,
-            height: 0,
-            flaws,
-        }
+    /// Starts a program that opens the night of this `number`, unless that has begun.
+    pub(super) fn new(number: u32, flaws: Flaws) -> Self {
+        Self { opening: Some(number), flaws, ..Self::default() }
     }
 
-    /// Submits the next operations. Returns whether all are finished, and a step is due.
-    pub(super) fn is_due(&mut self, network: &mut Network) -> bool {
-        network.machines[HOST].outputs.clear();
+    /// Follows the transactions, and opens a night. Returns whether the machine can run.
+    pub(super) fn prepare(&mut self, network: &mut Network, plan: &Plan) -> bool {
+        let outputs = std::mem::take(&mut network.machines[HOST].outputs);
         let Some(node) = network.node(HOST) else { return false };
-        self.pending.retain(|id| node.is_waiting(id));
+        self.own.retain(|id| node.is_waiting(id));
+        if let Some((ids, is_refused)) = &mut self.awaited {
+            *is_refused |= outputs.iter().any(|output| {
+                matches!(output, LightOutput::Action(Action::Notify(Notice::Failed { id, .. })) if ids.contains(id))
+            });
+            ids.retain(|id| node.is_waiting(id));
+        }
+        if let Some((_, is_refused)) = self.awaited.take_if(|(ids, _)| ids.is_empty())
+            && self.opening.is_none()
+        {
+            let finished = if is_refused { Finished::Refused } else { Finished::Done };
+            self.inputs.push_back(Input::Finished(finished));
+        }
+        if let Some(number) = self.opening
+            && self.awaited.is_none()
+            && is_current(network, node)
+        {
+            if let Some(operation) = open_night(node, plan, number) {
+                self.awaited = Some((submit(network, [operation]), false));
+            } else {
+                self.opening = None;
+                self.inputs
+                    .extend(self.machine.is_some().then_some(Input::Finished(Finished::Done)));
+            }
+        }
+        self.machine.is_some() || self.opening.is_none()
+    }
+
+    /// Starts the machine from the content of the file `nights`.
+    pub(super) fn begin(&mut self, network: &Network, plan: &Plan, stored: Option<&str>) {
+        let parse = |json| serde_json::from_str(json).expect("a director reads its own state");
+        let mut options = Settings::default();
+        options.tournament = Some(plan.come_outs);
+        let setup =
+            Setup { stored: stored.map(parse).unwrap_or_default(), options, ..Setup::default() };
+        self.machine = Some(NightHost::new(setup, network.now, &self.sight(network)));
+        (self.began_at, self.idle_at) = (Some(network.now), network.now);
+    }
+
+    /// Queues a command.
+    pub(super) fn command(&mut self, command: Command) {
+        self.last_command += 1;
+        self.commands.insert(self.last_command, command.clone());
+        self.inputs.push_back(Input::Command(self.last_command, command));
+    }
+
+    /// Takes the inputs that are due. The answers to their steps wait for the next call.
+    pub(super) fn take_inputs(&mut self, network: &Network) -> VecDeque<Input> {
+        let (Some(node), Some(machine)) = (network.node(HOST), &self.machine) else {
+            return VecDeque::new();
+        };
+        if machine.is_idle() {
+            self.idle_at = network.now;
+        }
         let height = node.header().height.0;
-        let others = (0..network.validators).filter_map(|index| network.node(index));
-        let is_behind = others.map(|other| other.header().height.0).any(|tip| tip > height + 2);
-        let has_dice =
-            node.state().rules() == rules::NEWEST && node.state().meta().dice_key.is_some();
-        if !self.pending.is_empty() || node.awaits_lost_blocks() || is_behind || !has_dice {
-            return false;
+        let links = Vec::from_iter(network.machines[HOST].links.keys().copied());
+        let mut has_changed = self.seen.1 != links;
+        let has_block = self.seen.0 != height;
+        if has_block {
+            let game = node.state().game(&node.address().peer);
+            let entries = game.map(|game| (game.clone(), node.state().table(game.table).cloned()));
+            has_changed |= self.entries != entries;
+            self.entries = entries;
         }
-        if let Some(group) = self.queue.pop_front() {
-            for operation in group {
-                let id = network.call(HOST, |process, now| match process {
-                    Process::Full(node) => node.submit(now, Command::Operate(operation)).ok(),
-                    Process::Light(_) => None,
-                });
-                self.pending.extend(id.flatten());
-            }
-            return false;
+        self.seen = (height, links);
+        if has_changed {
+            self.inputs.push_back(Input::Changed);
+        } else if has_block || machine.deadline().is_some_and(|at| at <= network.now) {
+            self.inputs.push_back(Input::Tick);
         }
-        if height == self.height && network.now < self.next_step {
-            return false;
-        }
-        (self.height, self.next_step) = (height, network.now + STEP_INTERVAL);
-        true
+        std::mem::take(&mut self.inputs)
     }
 
-    /// Whether the program has missed a step, because it waits for its node.
+    /// Gives the machine an input.
+    pub(super) fn handle(&mut self, network: &Network, input: Input) {
+        let sight = self.sight(network);
+        self.machine.as_mut().expect("it has begun").handle(network.now, &sight, input);
+    }
+
+    /// Executes the machine's steps up to one that is left to the game.
+    pub(super) fn poll(&mut self, network: &mut Network, plan: &Plan) -> Option<Step> {
+        loop {
+            let node = network.node(HOST)?;
+            let step = self.machine.as_mut()?.poll()?;
+            let operations = match &step {
+                Step::FetchRoll(table, round) => {
+                    let fetched = match Fetched::of(node.rolls().material(*table, *round)) {
+                        Fetched::Found(roll, anchor) => {
+                            Fetched::Found(Box::new(roll.with_flaws(self.flaws)), anchor)
+                        }
+                        other @ (Fetched::Missing | Fetched::Busy) => other,
+                    };
+                    self.inputs.push_back(Input::Roll(fetched));
+                    continue;
+                }
+                // Nobody gets chips from outside the game.
+                Step::ReadLedgers(_, players) => {
+                    let ledgers = players.iter().map(|player| (*player, Vec::new()));
+                    self.inputs.push_back(Input::Ledgers(ledgers.collect()));
+                    continue;
+                }
+                Step::BeginNight(_) => {
+                    self.opening = Some(node.state().game(&node.address().peer)?.night + 1);
+                    return Some(step);
+                }
+                Step::Submit(operations) => operations.clone(),
+                Step::RenewLink { needs_approval } => vec![invitation(plan, *needs_approval)],
+                Step::Store(_)
+                | Step::Publish(_)
+                | Step::Show(_)
+                | Step::Tell(_)
+                | Step::Reply(..) => {
+                    return Some(step);
+                }
+            };
+            let ids = submit(network, operations);
+            let is_refused = ids.is_empty();
+            self.awaited = Some((ids, is_refused));
+            return Some(step);
+        }
+    }
+
+    /// Submits an operation of the host's own, beside those of the machine.
+    pub(super) fn operate(&mut self, network: &mut Network, operation: Operation) {
+        self.own.extend(submit(network, [operation]));
+    }
+
+    /// Whether none of the host's commands and operations is under way.
+    pub(super) fn is_free(&self) -> bool {
+        self.commands.is_empty() && self.own.is_empty()
+    }
+
+    /// Whether the program takes no steps, because it waits for its node.
     pub(super) fn is_blocked(&self, now: Time) -> bool {
-        now > self.next_step + STEP_INTERVAL
+        self.machine.is_none() || now > self.idle_at + BLOCKED_AFTER
     }
 
-    pub(super) fn submit(&mut self, operation: impl Into<Operation>) {
-        self.queue.push_back(vec![operation.into()]);
-    }
-
-    /// Takes the next step towards the lobby of night `number`. Returns whether it has begun.
-    pub(super) fn open_night(&mut self, node: &Node, plan: &Plan, number: u32) -> bool {
-        let (state, own) = (node.state(), node.address().peer);
-        if let Some(game) = state.game(&own).filter(|game| game.night >= number) {
-            if game.invitation.is_none() {
-                self.submit(invitation(plan, false));
-            }
-            return true;
-        }
-        match state.tables().find(|(_, entry)| entry.owner == own) {
-            None => {
-                let rules = Rules { window_ms: 8_000, shooter_ms: 15_000, ..Rules::default() };
-                let rules = fair_rules(rules, plan.buy_in);
-                self.submit(Operation::OpenTable { name: Text::default(), rules, bank: BANK });
-            }
-            Some((table, entry)) if !entry.table.is_paused() => {
-                self.submit(Operation::Manage {
-                    table,
-                    action: TableAction::Pause { paused: true },
-                });
-            }
-            Some((table, _)) => {
-                self.submit(GameOperation::StartNight { table, buy_in: Chips(plan.buy_in) });
-            }
-        }
-        false
-    }
-
-    /// Reads the scene, and brings the director up to date with it. A liar does not `listen` to the
-    /// records on its node.
-    pub(super) fn read(&mut self, network: &Network, plan: &Plan, listens: bool) -> Option<Scene> {
-        let node = network.node(HOST)?;
-        let mut scene = Scene::of(node.state(), node.header().time, node.address().peer)?;
-        scene.now_ms = network.unix_ms();
-        if self.began_at.is_none() {
-            let mut options = Settings::default();
-            options.tournament = Some(plan.come_outs);
-            self.director.start(options, scene.started_ms);
-        }
-        let began_at = *self.began_at.get_or_insert(network.now);
+    fn sight(&self, network: &Network) -> Sight {
+        let node = network.node(HOST).expect("the program ends with its node");
+        let sight = node.night_sight(node.address().peer, network.unix_ms());
+        let mut sight = sight.expect("the night has begun");
         let peers = network.machines[HOST].links.keys().map(|index| &network.machines[*index]);
-        let pages = peers.map(|machine| (machine.address.peer.to_string(), machine.is_light));
-        let pages = BTreeMap::from_iter(pages);
-        for (key, seat) in scene.table.iter_mut().flat_map(|table| &mut table.seats) {
-            seat.is_page = pages.get(key).copied();
-        }
-        let linked = Linked::from_iter(pages.into_keys().map(|key| (key, None)));
-        let now = Time::ZERO + network.now.since(began_at);
-        scene.offline = self.presence.update(&scene, &linked, now);
-        if listens {
-            self.recover(node, &scene);
-        }
-        while let Some((table, round)) = self.director.wanted_roll(&scene) {
-            match fetch_roll(node, table, round, self.flaws) {
-                Ok(Some(roll)) => self.director.add_roll(&scene, &roll),
-                Ok(None) => _ = self.director.note_missing_roll(&scene),
-                Err(Busy) => break,
-            }
-        }
-        Some(scene)
-    }
-
-    /// Returns the director's records that the node has yet to sign.
-    pub(super) fn new_records(&mut self, own: PeerId) -> Vec<Record> {
-        let records = Vec::from_iter(self.director.records(own));
-        let before = std::mem::replace(&mut self.published, records.clone());
-        records.into_iter().filter(|record| !before.contains(record)).collect()
-    }
-
-    /// Queues the operations for an action of the director.
-    pub(super) fn perform(
-        &mut self,
-        network: &Network,
-        plan: &Plan,
-        table: TableId,
-        action: Action,
-    ) {
-        let address = |key: &str| -> Address {
-            let mut addresses = network.machines.iter().map(|machine| machine.address);
-            addresses.find(|address| address.peer.to_string() == key).expect("it is a player's key")
-        };
-        let manage = |action| Operation::Manage { table, action };
-        let operation = match action {
-            Action::CallLastHand => manage(TableAction::LastHand { called: true }),
-            Action::CancelLastHand => manage(TableAction::LastHand { called: false }),
-            Action::Pause => manage(TableAction::Pause { paused: true }),
-            Action::Resume => manage(TableAction::Pause { paused: false }),
-            Action::RestartBetting => {
-                let both = [true, false].map(|paused| manage(TableAction::Pause { paused }));
-                return self.queue.push_back(both.into());
-            }
-            Action::DeclineRebuy(key) => {
-                GameOperation::Decline { player: address(&key).peer }.into()
-            }
-            Action::TopUp { player, amount } => {
-                GameOperation::Grant { player: address(&player), amount: Chips(amount) }.into()
-            }
-            Action::Unseat(key) => {
-                let player = address(&key).peer;
-                let both = [TableAction::Remove { player }, TableAction::Readmit { player }];
-                return self.queue.push_back(both.map(manage).into());
-            }
-            Action::Readmit(key) => manage(TableAction::Readmit { player: address(&key).peer }),
-            Action::Close => Operation::CloseTable { table },
-            Action::RequireApproval(is_needed) => invitation(plan, is_needed).into(),
-            other => unreachable!("the simulator lacks the action {other:?}"),
-        };
-        self.submit(operation);
-    }
-
-    fn recover(&mut self, node: &Node, scene: &Scene) {
-        let night = NightId { host: node.address().peer, started: BlockTime(scene.started_ms) };
-        let round = scene.table.as_ref().map(|table| table.round);
-        for single in node.night_records(night).into_iter().flat_map(Dossier::parts) {
-            if self.director.hear(scene, single.latest())
-                && let Ok(audit) = audit_record(node, single, round, self.flaws)
-            {
-                self.director.recover_from(scene, &audit);
-            }
-        }
+        let links = peers
+            .map(|peer| (peer.address.peer, Link { is_page: peer.is_light, heartbeat_age: None }));
+        sight.links = links.collect();
+        sight.has_pending = self.awaited.is_some() || !self.own.is_empty();
+        sight
     }
 }
 
-/// Feeds an audit the rolls that its record covers, as far as the node has them.
-pub(super) fn audit_record(
-    node: &Node,
-    dossier: Dossier,
-    round: Option<u64>,
-    flaws: Flaws,
-) -> Result<Audit, Busy> {
-    let Record { table, next_roll, .. } = *dossier.latest();
-    let mut audit = Audit::new(dossier, round);
-    while let Some(round) = audit.wanted_roll().filter(|round| *round < next_roll) {
-        let Some(roll) = fetch_roll(node, table, round, flaws)? else { break };
-        audit.add_roll(roll);
-    }
-    Ok(audit)
-}
-
-/// Returns a roll from a full node's own blocks; `None` if they lack it.
-pub(super) fn fetch_roll(
-    node: &Node,
-    table: TableId,
-    round: u64,
-    flaws: Flaws,
-) -> Result<Option<Roll>, Busy> {
-    Ok(fetch_receipt(node, table, round)?.map(|receipt| roll_of(&receipt, flaws)))
-}
-
+/// Returns a roll's receipt from a full node's own blocks; `None` if they lack it.
 pub(super) fn fetch_receipt(
     node: &Node,
     table: TableId,
@@ -262,11 +231,53 @@ pub(super) fn fetch_receipt(
     }
 }
 
-pub(super) fn roll_of(receipt: &Receipt, flaws: Flaws) -> Roll {
-    Roll::of(receipt).expect("a receipt shows a roll").with_flaws(flaws)
+/// Whether the host's node has caught up, and can roll dice.
+fn is_current(network: &Network, node: &Node) -> bool {
+    let others = (0..network.validators).filter_map(|index| network.node(index));
+    let is_behind =
+        others.map(|other| other.header().height.0).any(|tip| tip > node.header().height.0 + 2);
+    let has_dice = node.state().rules() == rules::NEWEST && node.state().meta().dice_key.is_some();
+    has_dice && !is_behind && !node.awaits_lost_blocks()
 }
 
-fn invitation(plan: &Plan, needs_approval: bool) -> GameOperation {
+/// Returns the next operation towards the lobby of night `number`; `None` once that has begun.
+fn open_night(node: &Node, plan: &Plan, number: u32) -> Option<Operation> {
+    let (state, own) = (node.state(), node.address().peer);
+    let game = state.game(&own);
+    if let Some(game) = game.filter(|game| game.night >= number) {
+        return game.invitation.is_none().then(|| invitation(plan, false));
+    }
+    Some(match state.tables().find(|(_, entry)| entry.owner == own) {
+        None => {
+            let rules = Rules { window_ms: 8_000, shooter_ms: 15_000, ..Rules::default() };
+            let rules = fair_rules(rules, plan.buy_in);
+            Operation::OpenTable { name: Text::default(), rules, bank: BANK }
+        }
+        Some((table, _)) if game.is_some_and(|game| game.table == table) => {
+            Operation::CloseTable { table }
+        }
+        Some((table, entry)) if !entry.table.is_paused() => {
+            Operation::Manage { table, action: TableAction::Pause { paused: true } }
+        }
+        Some((table, _)) => GameOperation::StartNight { table, buy_in: Chips(plan.buy_in) }.into(),
+    })
+}
+
+fn submit(
+    network: &mut Network,
+    operations: impl IntoIterator<Item = Operation>,
+) -> Vec<CommandId> {
+    let ids = operations.into_iter().filter_map(|operation| {
+        network.call(HOST, |process, now| match process {
+            Process::Full(node) => node.submit(now, NodeCommand::Operate(operation)).ok(),
+            Process::Light(_) => None,
+        })?
+    });
+    ids.collect()
+}
+
+fn invitation(plan: &Plan, needs_approval: bool) -> Operation {
     let (key, buy_in, expires) = (link(0).peer(), Chips(plan.buy_in), BlockTime(u64::MAX));
     GameOperation::Invite(InvitationTerms { key, buy_in, places: 32, expires, needs_approval })
+        .into()
 }

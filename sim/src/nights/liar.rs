@@ -1,24 +1,24 @@
-//! A host that signs other records than its director makes. Where it can, it gives them the scores
+//! A host that signs other records than its machine makes. Where it can, it gives them the scores
 //! that fit, so that only the lie itself can betray it.
 
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::night::{Dossier, Record, Ruling, RulingKind, Stage};
-use bitcraps_protocol::simulation::Flaws;
+use bitcraps_protocol::night::{Audit, Dossier, Record, Roll, Ruling, RulingKind, Stage};
 use bitcraps_protocol::wire::{List, decode, encode};
 
-use super::host::audit_record;
+use super::host::fetch_receipt;
 use super::network::{HOST, Network};
 use super::plan::{Lie, LieKind};
 
-/// The chips that it adds to a score, a stake or a line bet.
+/// The chips that it adds to a score or a stake, or invents as a line bet.
 pub(super) const EXTRA: i64 = 77;
 
 pub(super) struct Liar {
     pub(super) lie: Lie,
-    /// The first false record.
+    /// The first and the latest false record.
     pub(super) first: Option<Record>,
-    /// The player whose seat it invents.
-    accomplice: Option<PeerId>,
+    pub(super) latest: Option<Record>,
+    /// The player whom it leaves off the entry list, or whose bet it invents.
+    pub(super) target: Option<PeerId>,
 }
 
 /// A liar's substitute for a true record.
@@ -34,13 +34,21 @@ pub(super) enum Forgery {
 
 impl Liar {
     pub(super) const fn new(lie: Lie) -> Self {
-        Self { lie, first: None, accomplice: None }
+        Self { lie, first: None, latest: None, target: None }
     }
 
     pub(super) fn forge(&mut self, network: &Network, truth: &Record) -> Forgery {
         let (kind, is_first) = (self.lie.kind, self.first.is_none());
-        let is_due = !is_first || kind == LieKind::FalseSeat || truth.next_roll > self.lie.after;
+        let is_from_start =
+            matches!(kind, LieKind::Unlisted | LieKind::OtherNight | LieKind::OldForm);
+        let is_due = !is_first || is_from_start || truth.next_roll > self.lie.after;
+        let listed = truth.rulings.iter().find_map(|ruling| match ruling.kind {
+            RulingKind::Included(player) => Some(player),
+            _ => None,
+        });
+        self.target = self.target.or(listed.filter(|_| is_due));
         let mut record = truth.clone();
+        let mut rulings = truth.rulings.to_vec();
         match kind {
             _ if !is_due => {}
             LieKind::HiddenRolls if !is_first => return Forgery::Withhold,
@@ -52,22 +60,19 @@ impl Liar {
                 scores.iter_mut().take(1).for_each(|(_, result)| result.score += EXTRA);
                 record.scores = List::new(scores).expect("they fitted");
             }
-            LieKind::InventedSeat => {
-                self.accomplice = self.accomplice.or(record.scores.first().map(|(key, _)| *key));
-                let seat = self.accomplice.map(|player| freed_seat(truth.terms.first_roll, player));
-                let rulings = seat.into_iter().chain(truth.rulings.iter().copied()).collect();
-                record.rulings = List::new(rulings).expect("a short night has few rulings");
+            LieKind::DroppedEntrant | LieKind::Unlisted => {
+                rulings.retain(|ruling| Some(ruling.kind) != self.target.map(RulingKind::Included));
             }
-            LieKind::FalseSeat => {
-                let mut rulings = record.rulings.to_vec();
-                for ruling in &mut rulings {
-                    if let RulingKind::FreedSeat { line, .. } = &mut ruling.kind {
-                        *line += EXTRA;
-                    }
-                }
-                record.rulings = List::new(rulings).expect("they fitted");
+            LieKind::OtherNight => record.number += 1,
+            LieKind::OldForm => {
+                record.terms.has_entry_list = false;
+                rulings.splice(
+                    ..0,
+                    self.target.map(|player| freed_seat(truth.terms.first_roll, player)),
+                );
             }
         }
+        record.rulings = List::new(rulings).expect("a short night has few rulings");
         if record == *truth {
             return Forgery::Publish(record);
         }
@@ -75,14 +80,11 @@ impl Liar {
             rescore(network, &mut record);
         }
         self.first.get_or_insert_with(|| record.clone());
+        self.latest = Some(record.clone());
         match kind {
             LieKind::TwoFaces => Forgery::Whisper(record),
-            LieKind::Terms | LieKind::InventedSeat if is_first => Forgery::Replace(record),
-            LieKind::Score
-            | LieKind::Terms
-            | LieKind::InventedSeat
-            | LieKind::FalseSeat
-            | LieKind::HiddenRolls => Forgery::Publish(record),
+            LieKind::Terms | LieKind::DroppedEntrant if is_first => Forgery::Replace(record),
+            _ => Forgery::Publish(record),
         }
     }
 }
@@ -99,10 +101,15 @@ fn freed_seat(roll: u64, player: PeerId) -> Ruling {
 
 fn rescore(network: &Network, record: &mut Record) {
     let node = network.node(HOST).expect("a host signs only while it runs");
-    let dossier = sign(network, record.clone());
-    let audit = audit_record(node, dossier, Some(record.next_roll), Flaws::NONE).ok();
-    let report = audit.and_then(|audit| audit.report(None)).expect("the director has these rolls");
-    let peers = network.machines.iter().map(|machine| machine.address.peer);
-    let scores = peers.filter_map(|peer| Some((peer, report.tournament.score(&peer.to_string())?)));
-    record.scores = List::new(scores.collect()).expect("a game has few players");
+    let mut audit = Audit::new(sign(network, record.clone()), Some(record.next_roll));
+    while let Some(round) = audit.wanted_roll() {
+        let receipt = fetch_receipt(node, record.table, round).ok().flatten();
+        audit.add_roll(
+            receipt.as_ref().and_then(Roll::of).expect("the machine has scored this roll"),
+        );
+    }
+    let tournament = audit.report().expect("the tournament has started").tournament;
+    record.played = tournament.played;
+    record.scores =
+        List::new(tournament.scores.into_iter().collect()).expect("a game has few players");
 }

@@ -1,4 +1,4 @@
-//! Whole tournaments: the real director and real audits on real nodes, with crashes, restores,
+//! Whole tournaments: the machines that ship, on real nodes, with commands, crashes, restores,
 //! absent guests and a lying host (`docs/simulated-nights.md`). A game depends only on its seed.
 //!
 //! The checks of the [`world`](crate::world) assume one chain and their own workload, so these games
@@ -7,6 +7,7 @@
 mod game;
 mod guest;
 mod host;
+mod hosting;
 mod liar;
 mod network;
 mod plan;
@@ -33,7 +34,7 @@ pub struct GameReport {
     pub violation: Option<Violation>,
     /// The number of occurrences of each incident and rare state, by name.
     pub counters: BTreeMap<&'static str, u64>,
-    /// The incidents, the director's actions and the signed records, each with its time.
+    /// The incidents, the host's steps and the signed records, each with its time.
     pub log: Vec<String>,
 }
 
@@ -54,7 +55,13 @@ pub const GOALS: &[&str] = &[
     "guest reset after a restore",
     "table rested",
     "betting time restarted",
-    "returned line bet counted",
+    "seat freed",
+    "skip freed a seat",
+    "skip left a stake up",
+    "ban waited for a roll",
+    "break taken",
+    "command refused",
+    "rolls scored after the next night began",
     "winnings above the limit dropped",
     "latecomer entered",
     "stranger excluded",
@@ -63,9 +70,10 @@ pub const GOALS: &[&str] = &[
     "early end",
     "false score caught",
     "changed terms caught",
-    "invented seat caught",
-    "false seat listed",
-    "false seat caught by its player",
+    "dropped entrant caught",
+    "unlisted player listed",
+    "other night caught",
+    "old form listed",
     "hidden rolls listed",
     "two records caught",
 ];

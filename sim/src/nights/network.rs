@@ -72,6 +72,8 @@ pub(super) struct Storage {
     /// A light node's saved header.
     pub(super) header: Option<Bytes>,
     pub(super) dossiers: Vec<Dossier>,
+    /// A guest's verified rolls.
+    pub(super) rolls: Vec<u8>,
 }
 
 pub(super) enum Process {
@@ -325,21 +327,23 @@ impl Machine {
     /// Returns what a crash would leave.
     pub(super) fn copy(&self) -> Storage {
         let mut storage = self.storage.clone();
-        storage.dossiers = match &self.process {
-            Some(Process::Full(node)) => node.all_night_records().cloned().collect(),
-            Some(Process::Light(node)) => node.all_night_records().cloned().collect(),
-            None => return storage,
-        };
-        storage.journal.truncate(self.durable);
+        if self.process.is_some() {
+            storage.dossiers = self.dossiers().into_iter().cloned().collect();
+            storage.journal.truncate(self.durable);
+        }
         storage
     }
 
-    pub(super) fn records(&self, night: NightId) -> Option<&Dossier> {
+    pub(super) fn dossiers(&self) -> Vec<&Dossier> {
         match &self.process {
-            Some(Process::Full(node)) => node.night_records(night),
-            Some(Process::Light(node)) => node.night_records(night),
-            None => self.storage.dossiers.iter().find(|dossier| dossier.night() == night),
+            Some(Process::Full(node)) => node.all_night_records().collect(),
+            Some(Process::Light(node)) => node.all_night_records().collect(),
+            None => self.storage.dossiers.iter().collect(),
         }
+    }
+
+    pub(super) fn records(&self, night: NightId) -> Option<&Dossier> {
+        self.dossiers().into_iter().find(|dossier| dossier.night() == night)
     }
 
     fn neighbour(&self, link: LinkId) -> Option<usize> {

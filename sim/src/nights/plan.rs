@@ -46,13 +46,47 @@ pub(super) enum Incident {
     Backup,
     /// The host stops, and starts again with older data.
     Restore { chain: ChainCopy, director: DirectorCopy },
-    /// The host removes a guest from the table.
-    Ban { guest: usize },
-    /// The host drops a member, who may use the link again.
-    Forget { guest: usize, rejoins: bool },
-    /// The host calls the last hand.
+    /// The host's program stops, after saying so if `is_announced`, and the table rolls on.
+    Stall { span: Duration, is_announced: bool },
+    /// The host types a command, or a guest asks for something. If `is_aimed`, the shooter has a line
+    /// bet up before a come-out.
+    Order { order: Order, is_aimed: bool },
+    /// The next night begins: by a new start after such a stall, or as soon as the table has closed.
+    NextNight { stall: Option<Duration> },
+}
+
+/// Something that touches a night.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Order {
+    Skip,
+    Ban {
+        guest: usize,
+    },
+    Readmit {
+        guest: usize,
+    },
+    /// Drops a member, who may use the link again.
+    Forget {
+        guest: usize,
+        rejoins: bool,
+    },
+    Grant {
+        guest: usize,
+    },
+    Break {
+        guest: usize,
+    },
+    Back {
+        guest: usize,
+    },
+    Pause(bool),
+    Start,
+    Goal,
+    Rebuys,
+    Bots,
+    ComeOuts(u32),
+    Again,
     LastHand,
-    /// The host closes the table.
     Close,
 }
 
@@ -87,21 +121,27 @@ pub(super) enum LieKind {
     Score,
     /// It changes the stakes, and scores by them.
     Terms,
-    /// It adds a freed seat to a roll that it has signed.
-    InventedSeat,
-    /// It gives every freed seat another line bet from the start.
-    FalseSeat,
+    /// It takes a player off the entry list that it has signed.
+    DroppedEntrant,
+    /// It never lists a player.
+    Unlisted,
+    /// It gives the night another number than the chain's.
+    OtherNight,
+    /// It signs in the form of release 0.8.0, with a returned line bet that nobody has made.
+    OldForm,
     /// It signs the end, and the table rolls on.
     HiddenRolls,
     /// It gives one guest a record with other stakes, and the others the truth.
     TwoFaces,
 }
 
-const LIES: [LieKind; 6] = [
+const LIES: [LieKind; 8] = [
     LieKind::Score,
     LieKind::Terms,
-    LieKind::InventedSeat,
-    LieKind::FalseSeat,
+    LieKind::DroppedEntrant,
+    LieKind::Unlisted,
+    LieKind::OtherNight,
+    LieKind::OldForm,
     LieKind::HiddenRolls,
     LieKind::TwoFaces,
 ];
@@ -144,40 +184,43 @@ impl Plan {
         rng: &mut Rng,
     ) -> Vec<(Duration, Incident)> {
         let mut incidents = Vec::new();
-        if lie.is_some_and(|lie| lie.kind == LieKind::FalseSeat) {
-            let span = Duration::from_secs(20);
-            incidents.push((Duration::ZERO, Incident::Absence { guest: 1, span, is_aimed: true }));
-        }
         if one_in(rng, 4) {
             incidents.extend(self.while_away(lie.is_none(), rng));
         }
         // One of the first two guests always stays, so that somebody plays.
         let mut may_expel = true;
-        for _ in 0..rng.below(9) {
+        for _ in 0..rng.below(12) {
             let guest = rng.below(self.guests.len() as u64) as usize;
             let span = millis(rng, 25_000);
-            let incident = match rng.below(24) {
+            let incident = match rng.below(36) {
                 0..5 => Incident::Absence { guest, span, is_aimed: one_in(rng, 2) },
                 5..7 => Incident::Outage { spared: guest, span: span + Duration::from_secs(15) },
                 7..10 => Incident::Reload { guest, keeps_data: one_in(rng, 2) },
                 10..13 => Incident::Crash { span: span / 4, is_mid_step: one_in(rng, 2) },
+                13 => Incident::Stall { span, is_announced: one_in(rng, 2) },
                 // A liar's records would come back to its director.
-                13..19 if lie.is_none() => {
+                14..20 if lie.is_none() => {
                     if one_in(rng, 2) {
                         incidents.push((millis(rng, 8_000), Incident::Backup));
                     }
                     self.restore(rng)
                 }
-                19 | 20 if std::mem::take(&mut may_expel) => {
-                    Incident::Ban { guest: guest % invited }
+                14..20 => continue,
+                _ => {
+                    let order = draw_order(guest % invited, rng);
+                    let expels = matches!(order, Order::Ban { .. } | Order::Forget { .. });
+                    if expels && !std::mem::take(&mut may_expel) {
+                        continue;
+                    }
+                    Incident::Order { order, is_aimed: one_in(rng, 2) }
                 }
-                21 | 22 if std::mem::take(&mut may_expel) => {
-                    Incident::Forget { guest: guest % invited, rejoins: one_in(rng, 2) }
-                }
-                23 => pick(rng, &[Incident::LastHand, Incident::Close]),
-                _ => continue,
             };
-            incidents.push((millis(rng, 10_000), incident));
+            incidents.push((millis(rng, 8_000), incident));
+        }
+        // Later incidents would belong to that night.
+        if one_in(rng, 4) {
+            let stall = one_in(rng, 2).then(|| millis(rng, 60_000));
+            incidents.push((millis(rng, 8_000), Incident::NextNight { stall }));
         }
         incidents
     }
@@ -211,6 +254,23 @@ impl Plan {
         let is_whole = self.validators == 1 && !one_in(rng, 4);
         let (chain, director) = pick(rng, if is_whole { &restores } else { &lost_files });
         Incident::Restore { chain, director }
+    }
+}
+
+fn draw_order(guest: usize, rng: &mut Rng) -> Order {
+    match rng.below(22) {
+        0..5 => Order::Skip,
+        5..8 => Order::Ban { guest },
+        8 => Order::Readmit { guest },
+        9..12 => Order::Forget { guest, rejoins: one_in(rng, 2) },
+        12 => Order::Grant { guest },
+        13 | 14 => Order::Break { guest },
+        15 => Order::Back { guest },
+        16 => Order::Pause(!one_in(rng, 3)),
+        17 => pick(rng, &[Order::Goal, Order::Rebuys, Order::Bots]),
+        18 => Order::ComeOuts(1 + rng.below(3) as u32),
+        19 => pick(rng, &[Order::Start, Order::Again]),
+        _ => pick(rng, &[Order::LastHand, Order::Close]),
     }
 }
 

@@ -8,14 +8,15 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Phase;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{
-    Alarm, ChangeKind, Claim, NightId, NightProof, Record, Report, RulingKind, Stage, Tournament,
+    Alarm, ChangeKind, Claim, GuestInput, NightId, NightProof, ProofError, Record, Report,
+    RulingKind, Stage, Tournament,
 };
 use bitcraps_protocol::receipt::{Receipt, Trust};
 use bitcraps_protocol::time::Time;
 
 use super::game::{Game, Person};
 use super::host::fetch_receipt;
-use super::liar::EXTRA;
+use super::liar::{self, EXTRA};
 use super::network::HOST;
 use super::plan::LieKind;
 use crate::checks::{Check, Violation};
@@ -34,12 +35,16 @@ const RESTART_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Facts {
     pub(super) night: Option<(NightId, TableId)>,
     pub(super) opened_at: Option<Time>,
-    /// The round, the player and the line bet of each seat that was freed before a come-out.
-    pub(super) freed: BTreeSet<(u64, PeerId, i64)>,
+    /// The line bets that were up before a come-out, by round and player.
+    pub(super) line_bets: BTreeMap<(u64, PeerId), i64>,
+    /// The first roll that the machine's latest record lacks.
+    pub(super) scored_until: u64,
     /// The players whom the host has chosen to ban.
     pub(super) expelled: BTreeSet<PeerId>,
-    /// Those of them who were removed when the director last saw the table.
+    /// Those of them who were removed, or about to be, when the machine last showed the open table.
     pub(super) banned: BTreeSet<PeerId>,
+    /// The players whom the host has chosen to readmit, which a close can hide from the machine.
+    pub(super) readmitted: BTreeSet<PeerId>,
     /// Whether a restore may have left no state or record with a ban, which a closed table hides.
     pub(super) may_lose_ban: bool,
     pub(super) forgotten: BTreeSet<PeerId>,
@@ -50,8 +55,8 @@ pub(super) struct Facts {
     pub(super) has_lost_state: bool,
     /// Whether a guest has lost its stored records.
     pub(super) has_dropped_records: bool,
-    /// Whether a restore may have left no state or record that fits the chain. The tournament may
-    /// then start again.
+    /// Whether a restore may have left no state or record that fits the chain. If the table has
+    /// closed, the tournament is then lost.
     pub(super) may_be_lost: bool,
     /// Whether a guest has held a true record that the liar's later ones contradict.
     has_seen_truth: bool,
@@ -125,8 +130,8 @@ impl Game {
     /// Requires that a tournament throws no come-out while over half of the entrants are offline.
     pub(super) fn check_pace(&mut self) -> Result<(), Violation> {
         let now = self.network.now;
-        let host =
-            self.host.as_ref().and_then(|host| Some((host.began_at?, host.director.tournament()?)));
+        let host = self.host.as_ref().and_then(|host| Some((host.began_at?, host.shown.as_ref()?)));
+        let host = host.and_then(|(at, shown)| Some((at, shown.view.plan.tournament.as_ref()?)));
         let Some(((began_at, tournament), table)) = host.zip(self.table()) else {
             (self.facts.come_out, self.facts.deserted_at) = (None, None);
             return Ok(());
@@ -134,7 +139,8 @@ impl Game {
         let (mut linked, mut entrants, mut offline) = (Vec::new(), 0, 0);
         for Person { machine, key, .. } in self.people.iter().filter(|own| self.competes(own)) {
             let is_seated = table.seats().iter().any(|own| own.player.0 == key.0 && !own.leaving);
-            if !is_seated && !tournament.scores.contains_key(&key.to_string()) {
+            let is_present = is_seated && self.network.machines[HOST].links.contains_key(machine);
+            if !is_present && !tournament.scores.contains_key(key) {
                 continue;
             }
             entrants += 1;
@@ -167,15 +173,19 @@ impl Game {
     }
 
     /// Describes what a guest has yet to show, now that the table has closed.
-    pub(super) fn missing_verdict(&self) -> Option<Violation> {
+    pub(super) fn missing_verdict(&mut self) -> Option<Violation> {
+        let (night, _) = self.facts.night?;
+        for guest in self.people.iter_mut().filter_map(|person| person.guest.as_mut()) {
+            guest.nights.handle(self.network.now, GuestInput::Export(night));
+        }
         let Some(truth) = self.true_record().filter(|record| record.is_final()) else {
-            let tournament = self.host.as_ref().and_then(|host| host.director.tournament());
-            let message = format!("the host signs no end of {tournament:?}");
-            let is_lost = tournament.is_none() && self.facts.may_be_lost;
+            let stage = self.true_record().map(|record| record.stage);
+            let message = format!("the host signs no end, but {stage:?}");
+            let is_lost = matches!(stage, None | Some(Stage::Ordinary)) && self.facts.may_be_lost;
             return (!is_lost).then(|| self.failure(Check::Liveness, HOST, message));
         };
         let lie = self.lie();
-        self.people.iter().find_map(|person| {
+        self.followers().find_map(|person| {
             let (report, held) = (self.report_of(person), self.record_at(person.machine));
             let has_latest = lie == Some(LieKind::HiddenRolls)
                 || held.is_some_and(|held| held.revision == truth.revision);
@@ -184,13 +194,14 @@ impl Game {
                 Some(_) | None => report.check.is_final,
             });
             let check = report.map(|report| &report.check);
-            if !has_latest || !is_complete {
+            let lacks_receipts = person.guest.as_ref()?.nights.missing_receipts(night) > Some(0);
+            if !has_latest || !is_complete || lacks_receipts {
                 let revision = held.map(|held| held.revision);
                 let message =
                     format!("a guest has revision {revision:?}, and no verdict: {check:?}");
                 return Some(self.failure(Check::Liveness, person.machine, message));
             }
-            let is_caught = self.is_caught(lie?, person, report?, truth)?;
+            let is_caught = self.is_caught(lie?, report?, truth)?;
             let message = format!("a guest has not caught the lie {lie:?}: {check:?}");
             (!is_caught).then(|| self.failure(Check::Accountability, person.machine, message))
         })
@@ -203,16 +214,13 @@ impl Game {
             return Ok(());
         };
         let wrong = |message| self.failure(Check::Prediction, HOST, message);
-        let night = self.oracle_night(&truth).map_err(wrong)?;
-        let receipts = self.receipts(night.first_roll);
-        let rolls = receipts.iter().map(|own| (own.table.table.clone(), own.claim.dice));
-        let results = night.score(&Vec::from_iter(rolls));
-        let own = self.host.as_ref().and_then(|host| host.director.tournament());
-        let own = own.expect("its record is final");
+        let receipts = self.receipts();
+        let (night, results) = self.ask_oracle(&truth, &receipts).map_err(wrong)?;
+        let own = &truth.as_signed();
         self.compare(&night, &results, own).map_err(|why| wrong(format!("the host {why}")))?;
         // The other lies change the inputs of the guests' scores.
         let has_true_inputs = matches!(self.lie(), None | Some(LieKind::Score));
-        for person in self.people.iter().filter(|_| has_true_inputs) {
+        for person in self.followers().filter(|_| has_true_inputs) {
             let Report { tournament, check, .. } = self.report_of(person).expect("it is final");
             let wrong = |message| self.failure(Check::Prediction, person.machine, message);
             self.compare(&night, &results, tournament)
@@ -229,28 +237,43 @@ impl Game {
                 return Err(wrong(format!("a guest doubts an honest host: {claim:?}")));
             }
         }
-        if has_true_inputs {
-            let receipts = receipts[..results.rolls as usize].to_vec();
-            self.check_proof(&night, &results, receipts)
-                .map_err(|why| wrong(format!("the export {why}")))?;
+        for person in self.followers() {
+            let wrong =
+                |why| self.failure(Check::Prediction, person.machine, format!("the export {why}"));
+            if let Some(report) =
+                self.check_export(person, &truth).map_err(wrong)?.filter(|_| has_true_inputs)
+            {
+                self.compare(&night, &results, &report.tournament).map_err(wrong)?;
+            }
         }
+        self.check_forged_file(&truth, receipts).map_err(|why| {
+            self.failure(Check::Accountability, HOST, format!("the liar's file {why}"))
+        })?;
         self.count_results(&truth, &night, &results);
         Ok(())
     }
 
+    /// Lists the guests who have seen the night. One can arrive after the next has begun.
+    fn followers(&self) -> impl Iterator<Item = &Person> {
+        let follows = |person: &&Person| {
+            let mut nights = person.guest.iter().flat_map(|guest| guest.nights.nights());
+            !self.has_next_night()
+                || nights.any(|night| Some(night) == self.facts.night.map(|own| own.0))
+        };
+        self.people.iter().filter(follows)
+    }
+
     fn report_of<'a>(&self, person: &'a Person) -> Option<&'a Report> {
-        let (night, report) = person.guest.as_ref()?.report.as_ref()?;
-        (*night == self.facts.night?.0).then_some(report)
+        person.guest.as_ref()?.reports.get(&self.facts.night?.0)
     }
 
     pub(super) fn record_at(&self, machine: usize) -> Option<&Record> {
         Some(self.network.machines[machine].records(self.facts.night?.0)?.latest())
     }
 
-    /// Returns the director's latest record of tonight, whatever the host has signed.
+    /// Returns the machine's latest record of tonight, whatever the host has signed.
     fn true_record(&self) -> Option<&Record> {
-        let (night, _) = self.facts.night?;
-        self.host.as_ref()?.published.iter().find(|record| record.night == night)
+        self.host.as_ref()?.published.get(&self.facts.night?.0)
     }
 
     /// Returns the lie that the host has told, if any.
@@ -265,21 +288,15 @@ impl Game {
         member.is_some_and(|member| !member.is_guest) && !self.facts.banned.contains(&person.key)
     }
 
-    fn receipts(&self, first_roll: u64) -> Vec<Receipt> {
+    fn receipts(&self) -> Vec<Receipt> {
         let Some((node, (_, table))) = self.network.node(HOST).zip(self.facts.night) else {
             return Vec::new();
         };
-        (first_roll..).map_while(|round| fetch_receipt(node, table, round).ok().flatten()).collect()
+        (1..).map_while(|round| fetch_receipt(node, table, round).ok().flatten()).collect()
     }
 
-    /// Whether a guest's report shows the lie. Returns `None` if the guest need not see it.
-    fn is_caught(
-        &self,
-        lie: LieKind,
-        person: &Person,
-        report: &Report,
-        truth: &Record,
-    ) -> Option<bool> {
+    /// Whether a report shows the lie. Returns `None` if it need not.
+    fn is_caught(&self, lie: LieKind, report: &Report, truth: &Record) -> Option<bool> {
         let (alarms, claims) = (&report.check.alarms, &report.check.claims);
         let has_conflict = |kind| {
             let is_alarm =
@@ -297,51 +314,45 @@ impl Game {
                 let mut false_score = *real;
                 false_score.score += EXTRA;
                 let (signed, computed) = (Some(false_score), Some(*real));
-                Some(*alarms == [Alarm::WrongScore { player: key.to_string(), signed, computed }])
+                Some(*alarms == [Alarm::WrongScore { player: *key, signed, computed }])
             }
             LieKind::Terms | LieKind::TwoFaces => has_conflict(ChangeKind::Terms),
-            LieKind::InventedSeat => has_conflict(ChangeKind::FreedSeat),
+            // A guest without the earlier record still sees whose bets do not count.
+            LieKind::DroppedEntrant | LieKind::Unlisted => {
+                let target = self.liar.as_ref()?.target?;
+                let is_listed = claims
+                    .iter()
+                    .any(|own| matches!(own, Claim::Excluded { player, .. } if *player == target));
+                let is_shown = is_listed || has_conflict(ChangeKind::Admission) == Some(true);
+                let has_lost_nothing = truth
+                    .scores
+                    .iter()
+                    .all(|(key, own)| *key != target || own.skipped >= truth.played);
+                (!has_lost_nothing)
+                    .then_some(is_shown || report.tournament.scores.contains_key(&target))
+            }
+            LieKind::OtherNight => truth.has_rolls().then(|| alarms.contains(&Alarm::OtherNight)),
+            LieKind::OldForm => Some(report.check.is_old_record),
             LieKind::HiddenRolls => {
                 let roll = self.liar.as_ref()?.first.as_ref()?.next_roll;
                 (roll < truth.next_roll).then(|| claims.contains(&Claim::UnsignedRolls { roll }))
             }
-            LieKind::FalseSeat => {
-                let seats = self.false_seats(truth);
-                let is_shown = |&(roll, player, line): &(u64, PeerId, i64)| {
-                    let signed = line + EXTRA;
-                    let claim = Claim::FreedSeat { roll, player: player.to_string(), line: signed };
-                    let must_object =
-                        player == person.key && person.certain_line == Some((roll, line));
-                    let objects = alarms.contains(&Alarm::WrongSeat { roll, signed, seen: line });
-                    (signed == 0 || claims.contains(&claim)) && (objects || !must_object)
-                };
-                (!seats.is_empty()).then(|| seats.iter().all(is_shown))
-            }
         }
     }
 
-    /// Lists the true freed seats that count, because their players had no line bet on the roll.
-    fn false_seats(&self, truth: &Record) -> Vec<(u64, PeerId, i64)> {
-        let node = self.network.node(HOST).expect("the host runs at the end");
-        let seats = truth.rulings.iter().filter_map(|ruling| {
-            let RulingKind::FreedSeat { player, line } = ruling.kind else { return None };
-            let receipt = fetch_receipt(node, truth.table, ruling.roll).ok()??;
-            let table = &receipt.table.table;
-            let has_bet =
-                line_bet(table, player) != 0 || table.bets().any(|own| own.0.0 == player.0);
-            (ruling.roll < truth.next_roll && !has_bet).then_some((ruling.roll, player, line))
-        });
-        seats.collect()
-    }
-
-    /// Returns the oracle's inputs. It takes the rounds of the host's decisions from the record, and
-    /// fails if that does not match the facts.
-    fn oracle_night(&self, record: &Record) -> Result<Night, String> {
+    /// Returns the oracle's inputs and results. It takes the rounds of the entry list from the record,
+    /// and fails if that does not match the facts.
+    fn ask_oracle(
+        &self,
+        record: &Record,
+        receipts: &[Receipt],
+    ) -> Result<(Night, Results), String> {
         let (plan, facts, terms) = (&self.plan, &self.facts, record.terms);
         let stakes = [2, 5, 10].map(|percent| plan.buy_in * percent / 100);
-        let first_roll = if facts.may_be_lost { terms.first_roll } else { 1 };
-        let signed = (terms.chips, terms.stakes, terms.come_outs, terms.is_fair, terms.first_roll);
-        if signed != (plan.buy_in, stakes, plan.come_outs, true, first_roll)
+        let signed =
+            (terms.chips, terms.stakes, terms.first_roll, terms.is_fair && terms.has_entry_list);
+        if signed != (plan.buy_in, stakes, 1, true)
+            || !self.chosen_come_outs.contains(&terms.come_outs)
             || record.stage != Stage::Ended
         {
             return Err(format!("the record is {:?} on {terms:?}", record.stage));
@@ -349,43 +360,32 @@ impl Game {
         let mut night = Night {
             buy_in: plan.buy_in as i64,
             stakes: stakes.map(|stake| stake as i64),
-            come_outs: plan.come_outs,
-            first_roll,
+            come_outs: terms.come_outs,
+            line_bets: facts.line_bets.clone(),
             banned: facts.banned.clone(),
-            ..Night::default()
+            admissions: Vec::new(),
         };
-        night.banned.retain(|player| !facts.may_lose_ban || record.banned.contains(player));
+        // A close can hide the last change, and a restore can lose any.
+        let is_unsure = |player: &PeerId| facts.may_lose_ban || facts.readmitted.contains(player);
+        night.banned.retain(|player| !is_unsure(player) || record.banned.contains(player));
         for ruling in record.rulings.iter() {
-            let is_true = match ruling.kind {
-                RulingKind::FreedSeat { player, line } => {
-                    night.freed.insert((ruling.roll, player), line);
-                    facts.freed.contains(&(ruling.roll, player, line))
+            let (player, competes) = match ruling.kind {
+                RulingKind::Included(player) if !self.is_stranger(player) => (player, true),
+                RulingKind::Excluded(player) if facts.forgotten.contains(&player) => {
+                    (player, false)
                 }
-                RulingKind::Excluded(player) => {
-                    night.admissions.push((ruling.roll, player, false));
-                    self.is_stranger(player) || facts.forgotten.contains(&player)
-                }
-                RulingKind::Included(player) => {
-                    night.admissions.push((ruling.roll, player, true));
-                    !self.is_stranger(player)
-                }
-                // The host's node keeps every block.
-                _ => false,
+                _ => return Err(format!("the record has the false ruling {ruling:?}")),
             };
-            if !is_true {
-                return Err(format!("the record has the false ruling {ruling:?}"));
+            night.admissions.push((ruling.roll, player, competes));
+        }
+        let rolls = receipts.iter().map(|own| (own.table.table.clone(), own.claim.dice));
+        let results = night.score(&Vec::from_iter(rolls));
+        let is_member = |key: &&PeerId| !self.is_stranger(**key) && !facts.forgotten.contains(key);
+        match results.ignored.iter().find(is_member) {
+            Some(player) => {
+                Err(format!("the member {player} has bet, and is not on the entry list"))
             }
-        }
-        let is_missing = |&&(round, player, _): &&(u64, PeerId, i64)| {
-            let is_member = !self.is_stranger(player) && !facts.forgotten.contains(&player);
-            is_member && !night.freed.contains_key(&(round, player))
-        };
-        if let Some(seat) = facts.freed.iter().find(is_missing).filter(|_| !facts.is_restored) {
-            return Err(format!("the record lacks the freed seat {seat:?}"));
-        }
-        match record.scores.iter().find(|(player, _)| self.is_stranger(*player)) {
-            Some((player, _)) => Err(format!("the stranger {player} has a score")),
-            None => Ok(night),
+            None => Ok((night, results)),
         }
     }
 
@@ -399,18 +399,16 @@ impl Game {
         let scores = rows.iter().map(|row| {
             let (score, missed, skipped) =
                 (row.result.score, row.result.missed, row.result.skipped);
-            (row.key.clone(), Entrant { score, missed: missed as i64, skipped })
+            (row.key, Entrant { score, missed: missed as i64, skipped })
         });
         let actual = (shown.played, BTreeMap::from_iter(scores));
-        let scores = results.players.iter().map(|(key, entrant)| (key.to_string(), *entrant));
-        let expected = (results.played, BTreeMap::from_iter(scores));
+        let expected = (results.played, results.players.clone());
         if actual != expected {
             return Err(format!("has the come-outs and scores {actual:?}, expected {expected:?}"));
         }
         let mut taken = BTreeSet::new();
         for key in results.players.keys() {
-            let place =
-                rows.iter().find(|row| row.key == key.to_string()).and_then(|row| row.place);
+            let place = rows.iter().find(|row| row.key == *key).and_then(|row| row.place);
             let is_right = match (place, night.places(results, *key)) {
                 (Some(place), Some((best, worst))) => {
                     (best..=worst).contains(&place) && taken.insert(place)
@@ -425,65 +423,84 @@ impl Game {
         Ok(())
     }
 
-    /// Exports the night with a guest's records, and verifies the file.
-    fn check_proof(
-        &self,
-        night: &Night,
-        results: &Results,
-        receipts: Vec<Receipt>,
-    ) -> Result<(), String> {
-        let machine = &self.network.machines[self.people[0].machine];
-        let dossier = self.facts.night.and_then(|(id, _)| machine.records(id));
-        let file = NightProof::new(dossier.expect("it is final").clone(), receipts, []).encode();
-        let report = NightProof::decode(&file)
-            .and_then(|proof| proof.verify(Trust::Genesis(&self.network.genesis)))
-            .map_err(|error| format!("is refused: {error}"))?;
-        let is_wrong = match self.lie() {
-            None => !report.check.alarms.is_empty(),
-            Some(lie) => {
-                lie == LieKind::Score
-                    && report.check.alarms.is_empty()
-                    && !results.players.is_empty()
-            }
+    /// Has a guest's machine export the night, and verifies the file. Returns the report, unless a lie
+    /// leaves no valid file.
+    fn check_export(&self, person: &Person, truth: &Record) -> Result<Option<Report>, String> {
+        let nights = &person.guest.as_ref().expect("everybody has arrived").nights;
+        let proof = nights.proof(truth.night, &self.network.genesis, []);
+        let report = match (proof.and_then(|proof| verify(&proof)), self.lie()) {
+            (Err(ProofError::OtherNight), Some(LieKind::OtherNight)) => return Ok(None),
+            (Err(error), _) => return Err(format!("is refused: {error}")),
+            (Ok(report), _) => report,
         };
-        if is_wrong || !report.check.is_final {
-            return Err(format!("has the verdict {:?}", report.check));
-        }
-        self.compare(night, results, &report.tournament)
+        let is_right = match self.lie() {
+            None => report.check.alarms.is_empty() && report.check.is_final,
+            Some(lie) => self.is_caught(lie, &report, truth) != Some(false),
+        };
+        if is_right { Ok(Some(report)) } else { Err(format!("has the verdict {:?}", report.check)) }
+    }
+
+    /// Verifies the file that suits a liar best: its last false record, and only the rolls in it.
+    fn check_forged_file(&self, truth: &Record, mut receipts: Vec<Receipt>) -> Result<(), String> {
+        let Some((lie, record)) =
+            self.lie().zip(self.liar.as_ref().and_then(|own| own.latest.clone()))
+        else {
+            return Ok(());
+        };
+        receipts.truncate(record.next_roll as usize - 1);
+        let dossier = liar::sign(&self.network, record.clone());
+        let report =
+            match verify(&NightProof::new(self.network.genesis.clone(), dossier, receipts, [])) {
+                Err(ProofError::OtherNight) if lie == LieKind::OtherNight => return Ok(()),
+                Err(error) => return Err(format!("is refused: {error}")),
+                Ok(report) => report,
+            };
+        let is_shown = match lie {
+            // The file has no earlier record, and states the terms to those who have played.
+            LieKind::Terms | LieKind::TwoFaces => report.tournament.stakes == record.terms.stakes,
+            LieKind::HiddenRolls => {
+                let early_end = Claim::EarlyEnd { played: record.played };
+                record.next_roll == truth.next_roll || report.check.claims.contains(&early_end)
+            }
+            _ => self.is_caught(lie, &report, truth) != Some(false),
+        };
+        if is_shown { Ok(()) } else { Err(format!("has the verdict {:?}", report.check)) }
     }
 
     fn count_results(&mut self, truth: &Record, night: &Night, results: &Results) {
         results.applied.iter().for_each(|rule| self.count(rule));
         *self.counters.entry("roll scored").or_default() += results.rolls;
-        let excluded = Vec::from_iter(night.admissions.iter().map(|(_, player, _)| *player));
-        self.count_if(excluded.iter().any(|key| self.is_stranger(*key)), "stranger excluded");
-        self.count_if(excluded.iter().any(|key| !self.is_stranger(*key)), "member forgotten");
+        self.count_if(
+            results.ignored.iter().any(|key| self.is_stranger(*key)),
+            "stranger excluded",
+        );
+        self.count_if(night.admissions.iter().any(|(.., competes)| !competes), "member forgotten");
         let is_banned = night.banned.iter().any(|key| results.players.contains_key(key));
         self.count_if(is_banned, "banned player has no place");
         self.count_if(results.played < 3 * night.come_outs, "early end");
-        self.count_if(night.first_roll > 1, "tournament started again");
         let is_recovered = self.facts.has_lost_state && !self.facts.may_be_lost;
         self.count_if(is_recovered, "tournament recovered from a record");
         let mut places = results.players.keys().filter_map(|key| night.places(results, *key));
         self.count_if(places.any(|(best, worst)| best < worst), "roll-off");
         let Some(lie) = self.lie() else { return };
-        let reports = || self.people.iter().filter_map(|own| Some((own, self.report_of(own)?)));
-        let is_seen =
-            reports().any(|(own, report)| self.is_caught(lie, own, report, truth).is_some());
-        let mut alarms = reports().flat_map(|(_, report)| &report.check.alarms);
-        let has_objection = alarms.any(|alarm| matches!(alarm, Alarm::WrongSeat { .. }));
-        self.count_if(
-            has_objection && lie == LieKind::FalseSeat,
-            "false seat caught by its player",
-        );
+        let mut reports = self.people.iter().filter_map(|person| self.report_of(person));
+        let is_seen = reports.any(|report| self.is_caught(lie, report, truth).is_some());
         self.count(match lie {
             _ if !is_seen => "lie that no guest had to see",
             LieKind::Score => "false score caught",
             LieKind::Terms => "changed terms caught",
-            LieKind::InventedSeat => "invented seat caught",
-            LieKind::FalseSeat => "false seat listed",
+            LieKind::DroppedEntrant => "dropped entrant caught",
+            LieKind::Unlisted => "unlisted player listed",
+            LieKind::OtherNight => "other night caught",
+            LieKind::OldForm => "old form listed",
             LieKind::HiddenRolls => "hidden rolls listed",
             LieKind::TwoFaces => "two records caught",
         });
     }
+}
+
+/// Verifies a file as a computer does that knows nothing of the game.
+fn verify(proof: &NightProof) -> Result<Report, ProofError> {
+    let proof = NightProof::decode(&proof.encode())?;
+    proof.verify(Trust::Genesis(proof.genesis().expect("the file has its genesis")))
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::craps::{Bet, Dice, Moment, Player, Table};
+use bitcraps_protocol::craps::{Bet, Dice, Moment, Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
 
 /// A tournament's terms, and the host's decisions.
@@ -12,11 +12,10 @@ pub(crate) struct Night {
     pub(crate) buy_in: i64,
     pub(crate) stakes: [i64; 3],
     pub(crate) come_outs: u32,
-    /// The table's round of the first roll.
-    pub(crate) first_roll: u64,
-    /// The line bets that were returned with a seat, by round and player.
-    pub(crate) freed: BTreeMap<(u64, PeerId), i64>,
-    /// Each change of whether a player competes, with its first round.
+    /// The line bets that were seen on the chain before their come-out, by round and player. They count
+    /// whatever the host has done with them.
+    pub(crate) line_bets: BTreeMap<(u64, PeerId), i64>,
+    /// Each change of the entry list, with its first round.
     pub(crate) admissions: Vec<(u64, PeerId, bool)>,
     pub(crate) banned: BTreeSet<PeerId>,
 }
@@ -31,9 +30,13 @@ pub(crate) struct Results {
     pub(crate) rolls: u64,
     /// The names of the rules that have changed a score.
     pub(crate) applied: BTreeSet<&'static str>,
-    outsiders: BTreeSet<PeerId>,
-    /// The returned line bets that are not decided.
+    /// The players whose bets did not count, for lack of an entry.
+    pub(crate) ignored: BTreeSet<PeerId>,
+    listed: BTreeSet<PeerId>,
+    /// The line bets that were returned before their roll, and are not decided.
     returned: BTreeMap<PeerId, i64>,
+    /// The line bets that the last roll has left on the table, without a point. Nobody has made them anew.
+    left_over: BTreeMap<PeerId, i64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,12 +84,12 @@ impl Night {
 
     /// Applies the admissions of the next round.
     fn admit(&self, results: &mut Results) {
-        let next = self.first_roll + results.rolls;
+        let next = 1 + results.rolls;
         for &(_, player, competes) in self.admissions.iter().filter(|(round, ..)| *round == next) {
             if competes {
-                results.outsiders.remove(&player);
+                results.listed.insert(player);
             } else {
-                results.outsiders.insert(player);
+                results.listed.remove(&player);
                 results.players.remove(&player);
             }
         }
@@ -94,23 +97,33 @@ impl Night {
 
     fn score_roll(&self, results: &mut Results, table: &Table, dice: Dice) {
         let point = table.point().map(|point| point.total());
-        let decision = line_decision(point, dice.total());
-        let mut plays = plays(table, dice);
-        let freed = self.freed.iter().filter(|((round, _), _)| *round == table.round().0);
-        results.returned.extend(freed.map(|((_, player), line)| (*player, *line)));
+        let mut settled = table.clone();
+        let mut plays = plays(&mut settled, dice);
+        // A close has returned the line bets, and the table rolls only for the others.
+        let is_run_out = table.is_closing() && plays.values().all(|play| play.stakes[0] == 0);
+        let is_come_out = point.is_none() && !is_run_out;
+        let decision = line_decision(point, dice.total()).filter(|_| !is_run_out);
+        let made = self.line_bets.iter().filter(|((round, player), line)| {
+            is_come_out && *round == table.round().0 && results.left_over.get(player) != Some(*line)
+        });
+        let made = Vec::from_iter(made.map(|((_, player), line)| (*player, *line)));
+        results.returned.extend(made);
+        results.left_over =
+            plays.keys().map(|player| (*player, line_bet(&settled, *player))).collect();
         results.returned.retain(|player, _| plays.get(player).is_none_or(|own| own.stakes[0] == 0));
         for (player, &line) in &results.returned {
             let play = plays.entry(*player).or_default();
             let (pass, dont_pass) = decision.unwrap_or_default();
             (play.line, play.stakes[0]) = (line, line.abs());
             play.nets[0] = line.abs() * if line < 0 { dont_pass } else { pass };
-            results.applied.extend((play.nets[0] != 0).then_some("returned line bet counted"));
         }
         for (player, play) in &plays {
             let takes_part =
-                point.is_none() || play.nets != [0, 0] || results.returned.contains_key(player);
-            if takes_part && !results.outsiders.contains(player) {
-                self.enter(results, *player, results.played + u32::from(point.is_some()));
+                is_come_out || play.nets != [0, 0] || results.returned.contains_key(player);
+            if takes_part && results.listed.contains(player) {
+                self.enter(results, *player, results.played + u32::from(!is_come_out));
+            } else if takes_part && play.stakes != [0, 0] {
+                results.ignored.insert(*player);
             }
         }
         let stake = self.stake(results.played);
@@ -122,7 +135,7 @@ impl Night {
                 entrant.score += if is_capped { net * limit / stakes } else { net };
                 results.applied.extend(is_capped.then_some("winnings above the limit dropped"));
             }
-            if point.is_none() {
+            if is_come_out {
                 let missed = (stake - line.abs()).max(0);
                 entrant.score -= missed;
                 entrant.missed += missed;
@@ -146,7 +159,7 @@ impl Night {
     }
 
     fn stake(&self, come_out: u32) -> i64 {
-        self.stakes[(come_out / self.come_outs) as usize]
+        self.stakes[(come_out / self.come_outs).min(2) as usize]
     }
 }
 
@@ -157,6 +170,12 @@ pub(crate) fn line_bet(table: &Table, player: PeerId) -> i64 {
         (i64::from(bet == Bet::Pass) - i64::from(bet == Bet::DontPass)) * stake.0 as i64
     });
     signs.sum()
+}
+
+/// Whether a player has a line bet up, and its come-out is not thrown yet.
+pub(crate) fn awaits_come_out(table: &Table, player: PeerId) -> bool {
+    let is_betting = matches!(table.phase(), Phase::Betting { .. });
+    is_betting && table.point().is_none() && line_bet(table, player) != 0
 }
 
 /// Returns the net winnings of one chip on pass and of one on don't pass, if the roll decides them.
@@ -170,8 +189,8 @@ const fn line_decision(point: Option<u8>, total: u8) -> Option<(i64, i64)> {
     }
 }
 
-/// Lists everybody who has a seat. The model of craps checks the payouts, and no bet has a vig.
-fn plays(table: &Table, dice: Dice) -> BTreeMap<PeerId, Play> {
+/// Settles a roll, and lists everybody who had a seat. The model of craps checks the payouts, and no bet has a vig.
+fn plays(table: &mut Table, dice: Dice) -> BTreeMap<PeerId, Play> {
     let group = |bet| usize::from(!matches!(bet, Bet::Pass | Bet::DontPass));
     let seats = table.seats().iter().map(|seat| PeerId(seat.player.0));
     let play = |player| (player, Play { line: line_bet(table, player), ..Play::default() });
@@ -179,7 +198,7 @@ fn plays(table: &Table, dice: Dice) -> BTreeMap<PeerId, Play> {
     for (player, bet, stake) in table.bets() {
         plays.entry(PeerId(player.0)).or_default().stakes[group(bet)] += stake.0 as i64;
     }
-    for bet in table.clone().settle(dice, Moment::default()).resolved {
+    for bet in table.settle(dice, Moment::default()).resolved {
         let spent = if bet.stays { 0 } else { bet.stake.0 as i64 };
         let play = plays.entry(PeerId(bet.player.0)).or_default();
         play.nets[group(bet.bet)] += bet.credited.0 as i64 - spent;

@@ -7,14 +7,12 @@ use std::str::FromStr;
 use std::task::{Context, Poll, Waker};
 
 use bitcraps_api::event;
-use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::Bytes;
 use serde::Serialize;
 
 use super::answer::json;
-use super::notices::tagged_table;
 use super::{Cause, Effect, EventView, RequestError};
 use crate::sys::sync::{Mutex, lock};
 
@@ -132,8 +130,6 @@ pub(super) struct Event {
     pub(super) is_finalized: bool,
     /// The player whose label readers add to the event.
     pub(super) player: Option<PeerId>,
-    /// The table of a chat line that is a notice if `player` owns the table.
-    pub(super) tagged_table: Option<TableId>,
 }
 
 pub(super) enum Polled {
@@ -197,9 +193,8 @@ impl Events {
             Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => *peer,
             _ => None,
         };
-        let tagged_table = tagged_table(notice);
         let is_finalized = matches!(notice, Notice::Finalized { .. });
-        let event = Event { json, before, after, is_chat, is_finalized, player, tagged_table };
+        let event = Event { json, before, after, is_chat, is_finalized, player };
         buffer.events.push_back(event);
         while buffer.events.len() > EVENTS || buffer.bytes > BYTES {
             let Some(oldest) = buffer.events.pop_front() else { break };

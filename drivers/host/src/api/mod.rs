@@ -38,7 +38,6 @@ mod night_checker;
 mod night_link;
 #[doc(hidden)]
 pub mod night_records;
-mod notices;
 mod odds_memory;
 #[cfg(test)]
 mod openapi;
@@ -119,10 +118,7 @@ pub(crate) use light::latest_account;
 pub use monitor::monitor;
 pub use night_link::{NIGHT_PATH, NightRequest, NightSettings};
 #[doc(hidden)]
-pub use night_link::{NightLink, NightState, PendingNightRequest, UNNAMED_HOST, bank_name};
-#[doc(hidden)]
-pub use notices::has_notice_tag;
-pub use notices::{ChatLine, ChatLines};
+pub use night_link::{NightLink, PendingCommand, UNNAMED_HOST, bank_name};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
 #[doc(hidden)]
 pub use radio_offer::RadioOffer;

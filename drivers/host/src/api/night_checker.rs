@@ -1,5 +1,5 @@
-//! Checks the scores of tournaments: follows the hosts' signed records, feeds each night's [`Audit`]
-//! with verified receipts, and stores the result.
+//! Follows the hosts' signed records: executes a [`NightGuest`] for each game, and stores the records
+//! with its verdicts.
 //!
 //! It runs on a thread of its own, which sleeps until there is a block, a record, a new peer or a
 //! request.
@@ -15,14 +15,19 @@ use std::time::{Duration, Instant};
 
 use bitcraps_api::proofs;
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::night::{Audit, Dossier, NightId, Record, Report, Roll, Term};
+use bitcraps_protocol::night::{
+    ChainNight, Dossier, GuestInput, GuestSetup, GuestStep, NightGuest, NightId, Report,
+};
 use bitcraps_protocol::node::{LightNode, Node};
-use bitcraps_protocol::receipt::{Asked, Trust};
+use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
+use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
+use futures_channel::oneshot;
 
 use super::Consistency;
 use super::night_records::{self, StoredNight};
@@ -40,15 +45,17 @@ const ADVICE: &str = "`bitcraps standings` has the scores that the rolls give, a
     `standings --export FILE` the evidence";
 /// The number of games that a node follows.
 const MAX_GAMES: usize = 8;
-/// The number of a game's latest tournaments that are checked.
-const CHECKED_NIGHTS: usize = 2;
+/// The number of a game's latest records that its machine is offered.
+const OFFERED_NIGHTS: usize = 3;
+/// The longest time for which the first request about a night waits for its record.
+const FIRST_WAIT: Duration = Duration::from_secs(1);
 /// The minimum interval between steps while a tournament runs, and otherwise.
 const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The time after a block in which a running tournament's next record is expected. Other records
 /// are noticed within a second.
 const RECORD_WAIT: Duration = Duration::from_secs(2);
-/// The longest sleep, and the longest delay before a missing receipt is requested again.
+/// The longest sleep.
 const MAX_WAIT: Duration = Duration::from_secs(30);
 /// The minimum interval between writes during a tournament. Its end and an alarm do not wait.
 const STORE_INTERVAL: Duration = Duration::from_secs(1);
@@ -61,8 +68,10 @@ pub(super) struct NightChecker {
 
 #[derive(Default)]
 struct Shared {
-    /// The hosts in whose games the node's user has shown interest, the latest first.
-    hosts: Mutex<VecDeque<PeerId>>,
+    /// The nights in whose games the node's user has shown interest, the latest first.
+    asked: Mutex<VecDeque<NightId>>,
+    /// The requests that wait for a night's first record, each with the end of its patience.
+    waiting: Mutex<Vec<(NightId, Instant, oneshot::Sender<()>)>>,
     /// Each verdict with the records that it was made for.
     reports: Mutex<BTreeMap<NightId, (Dossier, Report)>>,
     has_news: AtomicBool,
@@ -72,10 +81,9 @@ struct Shared {
 /// A game's latest night on the chain.
 #[derive(Clone, Copy)]
 struct Latest {
-    night: NightId,
-    table: TableId,
+    night: ChainNight,
     /// `None` once the table has closed.
-    round: Option<u64>,
+    round: Option<Round>,
 }
 
 struct Worker {
@@ -83,22 +91,15 @@ struct Worker {
     progress: StdArc<Progress>,
     shared: StdArc<Shared>,
     data_dir: DataDir,
-    /// The checks that are not final.
-    audits: BTreeMap<NightId, Running>,
-    /// The nights whose record has named another table than the chain. They stay unchecked.
-    misplaced: BTreeSet<NightId>,
-    /// The node's own finished nights whose rolls it has had in memory since it started.
-    recalled: BTreeSet<NightId>,
+    /// The origin of the machines' time.
+    started_at: Instant,
+    guests: BTreeMap<PeerId, NightGuest>,
+    /// The tables whose rolls the node has read from its blocks since it started.
+    recalled: BTreeSet<TableId>,
     /// The node's version of its records in the file, and the time of that write.
     stored: Option<(u64, Instant)>,
     has_unstored_report: bool,
     is_store_urgent: bool,
-}
-
-struct Running {
-    audit: Audit,
-    /// The time from which a receipt that was missing is requested again, and the last delay.
-    retry: Option<(Instant, Duration)>,
 }
 
 /// The night records of a full or light node.
@@ -118,8 +119,8 @@ impl NightChecker {
             progress,
             shared: shared.clone(),
             data_dir: DataDir::new(data_dir),
-            audits: BTreeMap::new(),
-            misplaced: BTreeSet::new(),
+            started_at: Instant::now(),
+            guests: BTreeMap::new(),
             recalled: BTreeSet::new(),
             stored: None,
             has_unstored_report: false,
@@ -135,13 +136,24 @@ impl NightChecker {
         Self { shared, thread: thread.ok() }
     }
 
-    /// Follows the game of `host` from now on.
-    pub(super) fn follow(&self, host: PeerId) {
-        if self.shared.add_host(host)
-            && let Some(thread) = &self.thread
-        {
+    /// Follows a night's game from now on. Returns whether this is the first request about the night.
+    pub(super) fn follow(&self, night: NightId) -> bool {
+        let Some(thread) = &self.thread else { return false };
+        let is_new = self.shared.add_night(night);
+        if is_new {
             self.shared.wake(thread.thread());
         }
+        is_new
+    }
+
+    /// Waits until the node has a record of a night that it follows, but at most a moment.
+    pub(super) async fn await_records(&self, night: NightId) {
+        let Some(thread) = &self.thread else { return };
+        let (sender, receiver) = oneshot::channel();
+        lock(&self.shared.waiting).push((night, Instant::now() + FIRST_WAIT, sender));
+        thread.thread().unpark();
+        // The thread drops the sender either way.
+        let _ = receiver.await;
     }
 
     /// Returns the latest verdict on a night, if it is a tournament with a record.
@@ -162,13 +174,13 @@ impl Drop for NightChecker {
 }
 
 impl Shared {
-    /// Returns whether the host is new.
-    fn add_host(&self, host: PeerId) -> bool {
-        let mut hosts = lock(&self.hosts);
-        let is_new = !hosts.contains(&host);
-        hosts.retain(|other| *other != host);
-        hosts.push_front(host);
-        hosts.truncate(MAX_GAMES);
+    /// Returns whether the night is new.
+    fn add_night(&self, night: NightId) -> bool {
+        let mut asked = lock(&self.asked);
+        let is_new = !asked.contains(&night);
+        asked.retain(|other| other.host != night.host);
+        asked.push_front(night);
+        asked.truncate(MAX_GAMES);
         is_new
     }
 
@@ -190,25 +202,40 @@ impl Worker {
         while !self.shared.is_stopping() {
             let began = Instant::now();
             let has_games = self.block_on_step();
-            let is_busy = !self.audits.is_empty();
+            lock(&self.shared.waiting).retain(|(_, until, _)| Instant::now() < *until);
+            let is_busy = self.is_checking();
             let expects_record = has_games && is_busy && began < expects_until;
             if !expects_record && !self.has_unstored_report {
-                let retries = self.audits.values().filter_map(|running| running.retry);
-                let until = retries.map(|(at, _)| at).fold(began + MAX_WAIT, Instant::min);
-                self.sleep(until, true);
+                let retries = self.guests.values().filter_map(NightGuest::deadline);
+                let retries = retries.map(|at| self.started_at + at.since(Time::ZERO));
+                self.sleep(retries.fold(began + MAX_WAIT, Instant::min), true);
             }
-            self.sleep(began + if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL }, false);
+            if !is_busy {
+                self.sleep(began + IDLE_INTERVAL, false);
+            }
+            while let Some(left) = (began + BUSY_INTERVAL).checked_duration_since(Instant::now()) {
+                thread::park_timeout(left);
+            }
             if self.shared.has_news.swap(false, Ordering::AcqRel) {
                 expects_until = Instant::now() + RECORD_WAIT;
             }
         }
+        lock(&self.shared.waiting).clear();
+    }
+
+    /// Whether a tournament's verdict is not final.
+    fn is_checking(&self) -> bool {
+        let reports = lock(&self.shared.reports);
+        let mut nights = self.guests.values().filter_map(|guest| guest.nights().next_back());
+        nights.any(|night| reports.get(&night).is_some_and(|(_, report)| !report.check.is_final))
     }
 
     fn sleep(&self, until: Instant, ends_with_news: bool) {
         while !self.shared.is_stopping()
             && let Some(left) = until.checked_duration_since(Instant::now())
         {
-            if ends_with_news && self.shared.has_news.load(Ordering::Acquire) {
+            let is_awaited = !lock(&self.shared.waiting).is_empty();
+            if is_awaited || ends_with_news && self.shared.has_news.load(Ordering::Acquire) {
                 return;
             }
             thread::park_timeout(left);
@@ -231,12 +258,12 @@ impl Worker {
 
     fn load(&mut self) {
         let nights = night_records::load(&self.data_dir).unwrap_or_else(|error| {
-            tracing::warn!(%error, "the records of earlier tournaments are fetched from peers again");
+            tracing::warn!(%error, "the records of earlier nights are fetched from peers again");
             Vec::new()
         });
         let mut by_age = Vec::from_iter(nights.iter().map(|night| night.dossier.night()));
         by_age.sort_by_key(|night| night.started);
-        by_age.into_iter().for_each(|night| _ = self.shared.add_host(night.host));
+        by_age.into_iter().for_each(|night| _ = self.shared.add_night(night));
         let dossiers = nights.iter().map(|night| Box::new(night.dossier.clone()));
         self.handle.call_records(dossiers.map(RecordCall::Add));
         let reports = nights.into_iter().filter_map(|StoredNight { dossier, report }| {
@@ -250,20 +277,13 @@ impl Worker {
         if games.is_empty() {
             return Ok(false);
         }
-        self.handle.call_records(games.iter().map(|game| RecordCall::Follow(game.night)));
-        let nights = Vec::from_iter(games.iter().map(|game| game.night));
-        let dossiers = self.with_records(move |records| latest_of(records, &nights)).await?;
-        self.audits.retain(|night, _| dossiers.iter().any(|dossier| dossier.night() == *night));
-        for dossier in dossiers {
-            let record = dossier.latest();
-            let game = games.iter().find(|game| game.night == record.night);
-            // The rolls of another table would pass for the night's.
-            if game.is_some_and(|game| game.table != record.table) {
-                self.misplaced.insert(record.night);
-            }
-            if !self.misplaced.contains(&record.night) {
-                self.check(dossier, game.and_then(|game| game.round)).await;
-            }
+        self.guests.retain(|host, _| games.iter().any(|game| game.night.id.host == *host));
+        for game in &games {
+            let latest = game.night.id;
+            let dossiers = self.with_records(move |records| latest_of(records, latest)).await?;
+            self.check(*game, &dossiers).await;
+            let has_record = dossiers.iter().any(|dossier| dossier.night() == latest);
+            lock(&self.shared.waiting).retain(|(night, ..)| *night != latest || !has_record);
         }
         self.report_alarms(&games);
         self.store().await?;
@@ -273,7 +293,7 @@ impl Worker {
     /// Returns the games to follow. A full node adds its own, and those of validators that it has
     /// joined.
     async fn games(&self) -> Result<Vec<Latest>, RequestError> {
-        let hosts = Vec::from(lock(&self.shared.hosts).clone());
+        let hosts = Vec::from_iter(lock(&self.shared.asked).iter().map(|night| night.host));
         if !self.handle.status().light {
             let validators = self.handle.standing().validators.clone();
             return ask::query(&self.handle, |node| games_of(node, hosts, validators)).await;
@@ -282,99 +302,136 @@ impl Worker {
         let mut games = Vec::new();
         for host in hosts {
             let Some(game) = proofs::game_entry(prove, host).await?.1 else {
-                lock(&self.shared.hosts).retain(|other| *other != host);
+                lock(&self.shared.asked).retain(|other| other.host != host);
                 continue;
             };
             let round = match proofs::table_entry(prove, game.table).await {
-                Ok((_, entry)) => Some(entry.table.round().0),
+                Ok((_, entry)) => Some(entry.table.round()),
                 Err(error) if error.code == Code::NotFound => None,
                 Err(error) => return Err(error),
             };
-            let night = NightId { host, started: game.started };
-            games.push(Latest { night, table: game.table, round });
+            games.push(Latest::of(host, &game, round));
         }
         Ok(games)
     }
 
-    /// Brings one night's verdict up to date.
-    async fn check(&mut self, dossier: Dossier, round: Option<u64>) {
-        let night = dossier.night();
-        let is_settled = lock(&self.shared.reports).get(&night).is_some_and(|(checked, report)| {
-            *checked == dossier && report.check.is_final && round.is_none()
-        });
-        if is_settled {
-            let is_from_file = self.audits.remove(&night).is_none();
-            if night.host == self.handle.status().peer
-                && self.recalled.insert(night)
-                && is_from_file
-            {
-                self.recall_rolls(dossier.latest()).await;
-            }
-            return;
+    /// Brings the verdicts on one game up to date.
+    async fn check(&mut self, Latest { night, round }: Latest, dossiers: &[Dossier]) {
+        let now = |worker: &Self| Time::ZERO + worker.started_at.elapsed();
+        let is_light = self.handle.status().light;
+        let known = self.guests.remove(&night.id.host);
+        let is_new = known.is_none();
+        let mut guest = known
+            .unwrap_or_else(|| NightGuest::new(GuestSetup { is_light, ..GuestSetup::default() }));
+        guest.handle(now(self), GuestInput::Nights(&[night]));
+        if let Some(round) = round {
+            guest.handle(now(self), GuestInput::Round(night.table, round));
         }
-        let new = || Running { audit: Audit::new(dossier.clone(), round), retry: None };
-        let mut running = self.audits.remove(&night).unwrap_or_else(new);
-        running.audit.set_dossier(&dossier);
-        running.audit.set_round(round);
-        let delay = running.retry.map_or(Duration::ZERO, |(_, delay)| delay);
-        running.retry.take_if(|(at, _)| *at <= Instant::now());
-        while running.retry.is_none()
-            && let Some(wanted) = running.audit.wanted_roll()
-        {
-            match self.fetch(dossier.latest().table, wanted).await {
-                Ok(roll) => running.audit.add_roll(roll),
-                Err(error) if error.code == Code::NotFound => running.audit.note_missing_roll(),
-                Err(error) => {
-                    tracing::debug!(%error, roll = wanted, "the check waits for a receipt")
+        for dossier in dossiers {
+            let stored = if is_new {
+                lock(&self.shared.reports).get(&dossier.night()).cloned()
+            } else {
+                None
+            };
+            match stored.filter(|(checked, _)| checked.has_same_scores(dossier)) {
+                Some((_, report)) => guest.handle(now(self), GuestInput::Checked(dossier, &report)),
+                None => guest.handle(now(self), GuestInput::Records(dossier)),
+            }
+        }
+        // Guests on phones can get only the receipts that the node has in memory.
+        if night.id.host == self.handle.status().peer {
+            for dossier in dossiers {
+                self.recall_rolls(dossier).await;
+            }
+        }
+        guest.handle(now(self), GuestInput::Block);
+        while let Some(step) = guest.poll() {
+            match step {
+                GuestStep::Follow(night) => self.handle.call_records([RecordCall::Follow(night)]),
+                GuestStep::FetchRoll(table, round) => {
+                    if let Some(dossier) = dossiers.iter().find(|own| own.latest().table == table) {
+                        self.recall_rolls(dossier).await;
+                    }
+                    let fetched = self.fetch(table, round).await;
+                    let input = match &fetched {
+                        Ok(receipt) => GuestInput::Receipt(receipt),
+                        Err(error) if error.code == Code::NotFound => {
+                            GuestInput::NoRoll(table, round)
+                        }
+                        Err(error) => {
+                            tracing::debug!(%error, roll = round.0, "the check waits for a receipt");
+                            GuestInput::Unavailable(table, round)
+                        }
+                    };
+                    guest.handle(now(self), input);
                 }
-            }
-            if running.audit.wanted_roll() == Some(wanted) {
-                let delay = (2 * delay).clamp(BUSY_INTERVAL, MAX_WAIT);
-                running.retry = Some((Instant::now() + delay, delay));
+                GuestStep::Show => self.show(&guest),
+                // The node's records are stored with the verdicts, and one pass reads the rolls again.
+                GuestStep::StoreRecords | GuestStep::StoreRolls => {}
             }
         }
-        let report = running.audit.report(None);
-        if report.is_some() {
-            self.audits.insert(night, running);
-        }
+        self.guests.insert(night.id.host, guest);
+    }
+
+    fn show(&mut self, guest: &NightGuest) {
         let mut reports = lock(&self.shared.reports);
-        let checked = report.map(|report| (dossier, report));
-        if reports.get(&night) != checked.as_ref() {
+        for dossier in guest.dossiers() {
+            let night = dossier.night();
+            let checked = guest.report(night).map(|report| (dossier.clone(), report));
+            if reports.get(&night) == checked.as_ref() {
+                continue;
+            }
             self.has_unstored_report = true;
-            // The lock delays its reader until the report is in place.
-            self.handle.note_game_change();
-            let Some((dossier, report)) = checked else { return drop(reports.remove(&night)) };
+            let Some((dossier, report)) = checked else {
+                reports.remove(&night);
+                continue;
+            };
             self.is_store_urgent |= dossier.latest().is_final() || !report.check.alarms.is_empty();
             reports.insert(night, (dossier, report));
         }
+        // The lock delays its reader until the reports are in place.
+        self.handle.note_game_change();
     }
 
-    /// Reads the rolls of a night that was checked before this start, for guests who come back.
-    async fn recall_rolls(&self, record: &Record) {
-        for round in record.terms.first_roll..record.next_roll {
-            if self.fetch(record.table, round).await.is_err() {
-                return;
+    /// Has a full node read a tournament's rolls from its blocks in one pass, unless it has them.
+    async fn recall_rolls(&mut self, dossier: &Dossier) {
+        let record = dossier.latest();
+        let (table, first) = (record.table, Round(record.terms.first_roll));
+        let Some(history) = self.handle.history().filter(|_| record.has_rolls()) else { return };
+        if self.handle.status().light || !self.recalled.insert(table) {
+            return;
+        }
+        let lacks = move |node: &Node| node.rolls().material(table, first).is_err();
+        if ask::query(&self.handle, lacks).await != Ok(true) {
+            return;
+        }
+        history.catch_up(self.handle.status().height.0).await;
+        // Without this pass, each roll is read when it is needed.
+        let Ok(Some(mut rolls)) = history.rolls_from(table, first) else { return };
+        for round in first.0..record.next_roll {
+            match rolls.material(table, Round(round)) {
+                Ok(Some(material)) if !self.shared.is_stopping() => {
+                    self.handle.call_records([RecordCall::Recall(Box::new(material))]);
+                }
+                Ok(_) | Err(_) => return,
             }
         }
     }
 
-    /// Returns a roll whose receipt this node has verified.
-    async fn fetch(&self, table: TableId, round: u64) -> Result<Roll, RequestError> {
-        let receipt = if self.handle.status().light {
+    /// Returns a receipt that this node has verified.
+    async fn fetch(&self, table: TableId, round: Round) -> Result<Receipt, RequestError> {
+        if self.handle.status().light {
             let prove = |query| ask::prove(&self.handle, query);
-            *proofs::receipt(prove, table, Round(round), None).await?.0
-        } else {
-            let reader = Reader::new(&self.handle, &self.progress, Consistency::default());
-            let (material, genesis) = find_material(&reader, table, Round(round)).await?;
-            // Guests on phones need it too, and can get only what the node has in memory.
-            self.handle.call_records([RecordCall::Recall(Box::new(material.clone()))]);
-            let receipt = material.receipt(None)?;
-            if let Err(error) = receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
-                return Err(RequestError::invalid(error.to_string()));
-            }
-            receipt
-        };
-        Ok(Roll::of(&receipt).expect("a valid receipt shows a roll"))
+            return Ok(*proofs::receipt(prove, table, round, None).await?.0);
+        }
+        let reader = Reader::new(&self.handle, &self.progress, Consistency::default());
+        let (material, genesis) = find_material(&reader, table, round).await?;
+        self.handle.call_records([RecordCall::Recall(Box::new(material.clone()))]);
+        let receipt = material.receipt(None)?;
+        match receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
+            Ok(_) => Ok(receipt),
+            Err(error) => Err(RequestError::invalid(error.to_string())),
+        }
     }
 
     /// Has `status` name the first alarm about a game's latest night.
@@ -383,10 +440,10 @@ impl Worker {
         if reports.is_empty() {
             return;
         }
-        let mut latest = games.iter().filter_map(|game| reports.get(&game.night));
+        let mut latest = games.iter().filter_map(|game| reports.get(&game.night.id));
         match latest.find_map(|(_, report)| report.check.alarms.first()) {
             Some(alarm) => {
-                let sentence = alarm.describe(&|key| format!("{key:.8}"));
+                let sentence = alarm.describe(&|key| key.short());
                 self.handle.services().fails(SERVICE, sentence.trim_end_matches('.'), ADVICE);
             }
             None => self.handle.services().works(SERVICE),
@@ -405,7 +462,9 @@ impl Worker {
         let dossiers = self.with_records(all).await?;
         let mut reports = lock(&self.shared.reports);
         let nights = dossiers.into_iter().map(|dossier| {
-            let checked = reports.get(&dossier.night()).filter(|(checked, _)| *checked == dossier);
+            let checked = reports
+                .get(&dossier.night())
+                .filter(|(checked, _)| checked.has_same_scores(&dossier));
             StoredNight { report: checked.map(|(_, report)| report.clone()), dossier }
         });
         let nights = Vec::from_iter(nights);
@@ -414,7 +473,7 @@ impl Worker {
         drop(reports);
         let (data_dir, text) = (self.data_dir.clone(), night_records::encode(nights));
         let write = move || data_dir.write(NIGHT_RECORDS, text.as_bytes());
-        self.handle.write_with_retries("the records of tournaments", write);
+        self.handle.write_with_retries("the records of nights", write);
         self.stored = Some((version, Instant::now()));
         (self.has_unstored_report, self.is_store_urgent) = (false, false);
         Ok(())
@@ -429,6 +488,13 @@ impl Worker {
         } else {
             ask::query(&self.handle, |node| query(node)).await
         }
+    }
+}
+
+impl Latest {
+    const fn of(host: PeerId, game: &Game, round: Option<Round>) -> Self {
+        let id = NightId { host, started: game.started };
+        Self { night: ChainNight { id, table: game.table, is_open: round.is_some() }, round }
     }
 }
 
@@ -463,18 +529,9 @@ fn subscribe(handle: &Handle, shared: StdArc<Shared>, thread: Thread) {
         }
         if watcher.is_stopping() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
-    let is_light = handle.status().light;
     handle.subscribe(move |notice| {
-        match notice {
-            Notice::Finalized { .. } | Notice::PeerUp { .. } => shared.wake(&thread),
-            // A light node hears only the tables at which it plays.
-            Notice::Said { line, .. }
-                if is_light && matches!(Term::parse(&line.words), Some(Term::Tournament(_))) =>
-            {
-                shared.add_host(line.from);
-                shared.wake(&thread);
-            }
-            _ => {}
+        if matches!(notice, Notice::Finalized { .. } | Notice::PeerUp { .. }) {
+            shared.wake(&thread);
         }
         if shared.is_stopping() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
@@ -488,23 +545,17 @@ fn games_of(node: &Node, asked: Vec<PeerId>, validators: Vec<PeerId>) -> Vec<Lat
     let mut games = Vec::<Latest>::new();
     for host in [own].into_iter().chain(asked).chain(joined) {
         let Some(game) = state.game(&host) else { continue };
-        if games.len() < MAX_GAMES && games.iter().all(|other| other.night.host != host) {
-            let round = state.table(game.table).map(|entry| entry.table.round().0);
-            let night = NightId { host, started: game.started };
-            games.push(Latest { night, table: game.table, round });
+        if games.len() < MAX_GAMES && games.iter().all(|other| other.night.id.host != host) {
+            let round = state.table(game.table).map(|entry| entry.table.round());
+            games.push(Latest::of(host, game, round));
         }
     }
     games
 }
 
-/// Returns each game's latest dossiers, up to its night in `nights`.
-fn latest_of(records: &dyn Records, nights: &[NightId]) -> Vec<Dossier> {
-    let all = records.all();
-    let of_game = |latest: &NightId| {
-        let own = all.iter().rev().filter(move |dossier| {
-            dossier.night().host == latest.host && dossier.night().started <= latest.started
-        });
-        Vec::from_iter(own.take(CHECKED_NIGHTS).map(|dossier| (*dossier).clone()))
-    };
-    nights.iter().flat_map(of_game).collect()
+/// Returns a game's last dossiers up to its `latest` night, newest first.
+fn latest_of(records: &dyn Records, latest: NightId) -> Vec<Dossier> {
+    let mut own = records.all();
+    own.retain(|dossier| dossier.night().host == latest.host && dossier.night() <= latest);
+    own.into_iter().rev().take(OFFERED_NIGHTS).cloned().collect()
 }

@@ -1,19 +1,18 @@
 //! The connection between the API and the program that runs a night, `bitcraps host`. That program
-//! publishes the night's state, and receives the host's requests.
+//! shows the night, and receives the host's commands.
 
-use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use bitcraps_api::names::BANK_PREFIX;
 #[doc(hidden)]
 pub use bitcraps_api::names::UNNAMED_HOST;
-use bitcraps_api::night::{NightPlan, NightResults};
-use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::director::MAX_BOTS;
+use bitcraps_protocol::night::host::{Command, Outcome, Shown, touches_night};
 use bitcraps_protocol::wire::limits::NAME_BYTES;
-use bytes::Bytes;
 use futures_channel::{mpsc, oneshot};
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +69,16 @@ pub enum NightRequest {
         /// for an ordinary night.
         come_outs: Option<u32>,
     },
+    /// Passes the dice on from the shooter. In a tournament, a line bet first has its come-out roll.
+    Skip {
+        /// The shooter's key.
+        player: PeerId,
+    },
+    /// Bans a player from the table. In a tournament, a line bet first has its come-out roll.
+    Remove {
+        /// The player's key.
+        player: PeerId,
+    },
 }
 
 /// The settings of the current night or, once its table has closed, of the next one.
@@ -93,87 +102,98 @@ pub struct NightSettings {
     /// Whether that tournament has the fair terms, as all do that began under 0.9.0 or later.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_fair: bool,
-}
-
-/// Everything that the program publishes. Players are given by key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
-pub struct NightState {
-    pub settings: NightSettings,
-    pub plan: NightPlan,
-    pub results: NightResults,
-    /// The results of the night before.
-    pub previous: Option<NightResults>,
-    /// The players who had a bet decided on any night.
-    pub season_bettors: BTreeSet<String>,
-    pub bots: BTreeSet<String>,
+    /// Whether the request takes effect only with the next roll, because the player's stake is up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_roll: bool,
 }
 
 /// The part of the API that the program shares.
 #[derive(Default)]
 #[doc(hidden)]
 pub struct NightLink {
-    state: Mutex<Option<StdArc<NightState>>>,
-    requests: Mutex<Option<mpsc::Sender<PendingNightRequest>>>,
-    /// The table of the latest pause that the program has not taken.
-    paused: Mutex<Option<u32>>,
-    is_stopping: AtomicBool,
-    /// The latest response to a page, with its height and state. Anybody can ask, so a request
-    /// must not cost a query on the node's thread.
-    response: Mutex<Option<(Height, StdArc<NightState>, Bytes)>>,
+    state: Mutex<Option<StdArc<Shown>>>,
+    commands: Mutex<Option<mpsc::Sender<PendingCommand>>>,
+    announcements: Mutex<Option<mpsc::UnboundedSender<PendingCommand>>>,
 }
 
-/// A request whose sender waits for the result.
+/// A command whose sender waits for the result.
 #[doc(hidden)]
-pub struct PendingNightRequest {
-    pub request: NightRequest,
-    pub reply: oneshot::Sender<Result<(), RequestError>>,
+pub struct PendingCommand {
+    pub command: Command,
+    pub reply: oneshot::Sender<Result<Outcome, RequestError>>,
+}
+
+impl NightRequest {
+    const fn command(self) -> Option<Command> {
+        Some(match self {
+            Self::Show {} => return None,
+            Self::SetGoal { rolls } => Command::SetGoal(rolls),
+            Self::SetRebuys { limit } => Command::SetRebuys(limit),
+            Self::SetBots { count } => Command::SetBots(count),
+            Self::PlayAgain {} => Command::Again { lobby: false, equal_chips: false },
+            Self::Start {} => Command::Start,
+            Self::Rematch { lobby, equal_chips } => Command::Again { lobby, equal_chips },
+            Self::SetTournament { come_outs } => Command::SetTournament(come_outs),
+            Self::Skip { player } => Command::Skip(player),
+            Self::Remove { player } => Command::Remove(player),
+        })
+    }
 }
 
 impl NightLink {
-    /// Returns the stream of the host's requests.
-    pub fn requests(&self) -> mpsc::Receiver<PendingNightRequest> {
+    /// Returns the stream of the host's commands, which may wait for their turn.
+    pub fn commands(&self) -> mpsc::Receiver<PendingCommand> {
         let (sender, receiver) = mpsc::channel(MAX_PENDING);
-        *lock(&self.requests) = Some(sender);
+        *lock(&self.commands) = Some(sender);
+        receiver
+    }
+
+    /// Returns the stream of the operations that the host is about to submit. Each holds up its
+    /// request until it is answered.
+    pub fn announcements(&self) -> mpsc::UnboundedReceiver<PendingCommand> {
+        let (sender, receiver) = mpsc::unbounded();
+        *lock(&self.announcements) = Some(sender);
         receiver
     }
 
     /// Replaces the state that the API shows.
-    pub fn publish(&self, state: NightState) {
+    pub fn show(&self, state: Shown) {
         *lock(&self.state) = Some(StdArc::new(state));
     }
 
-    /// Returns whether this node has submitted a pause of `table` since the last call. The chain
-    /// does not show a pause during a break.
-    pub fn take_pause(&self, table: u32) -> bool {
-        lock(&self.paused).take() == Some(table)
+    /// Whether the program has shown a night.
+    pub fn is_shown(&self) -> bool {
+        self.state().is_some()
     }
 
-    /// Makes the requests of pages fail, so that they do not take the host to be back.
-    pub fn stop(&self) {
-        self.is_stopping.store(true, Ordering::Relaxed);
-    }
-
-    pub(super) fn is_stopping(&self) -> bool {
-        self.is_stopping.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn note_pause(&self, table: u32) {
-        *lock(&self.paused) = Some(table);
-    }
-
-    pub(super) fn state(&self) -> Option<StdArc<NightState>> {
+    pub(super) fn state(&self) -> Option<StdArc<Shown>> {
         lock(&self.state).clone()
     }
 
-    pub(super) fn cache_response(&self, height: Height, state: StdArc<NightState>, body: Bytes) {
-        *lock(&self.response) = Some((height, state, body));
+    pub(super) fn settings(&self) -> Option<NightSettings> {
+        let Shown { view, settings, is_open, .. } = &*self.state()?;
+        let tonight = view.plan.tournament.as_ref().filter(|_| *is_open);
+        Some(NightSettings {
+            rolls: settings.rolls,
+            rebuys: settings.rebuys,
+            bots: settings.bots,
+            max_bots: MAX_BOTS,
+            in_lobby: view.plan.lobby,
+            tournament: settings.tournament,
+            is_fair: tonight.map_or(settings.tournament.is_some(), |own| own.is_fair),
+            waits_for_roll: false,
+        })
     }
 
-    /// Returns the cached response, unless the height or the state has changed since.
-    pub(super) fn cached_response(&self, height: Height) -> Option<Bytes> {
-        let (cached_at, state, body) = lock(&self.response).clone()?;
-        (cached_at == height && StdArc::ptr_eq(&state, &self.state()?)).then_some(body)
+    /// Lets the program, if one runs, refuse an operation that touches its night.
+    pub(super) async fn announce(&self, operation: &Operation) -> Result<(), RequestError> {
+        let sender = lock(&self.announcements).clone().filter(|_| touches_night(operation));
+        let Some(sender) = sender else { return Ok(()) };
+        let (reply, result) = oneshot::channel();
+        let command = Command::Operate(Box::new(operation.clone()));
+        // A program that has stopped drops the reply.
+        drop(sender.unbounded_send(PendingCommand { command, reply }));
+        result.await.map_or(Ok(()), |result| result.map(drop))
     }
 
     /// Passes a request to the program, and returns the settings after it.
@@ -182,8 +202,9 @@ impl NightLink {
         request: NightRequest,
         mut timeout: Timeout<'_>,
     ) -> Result<NightSettings, RequestError> {
-        if request != (NightRequest::Show {}) {
-            let mut result = self.send(request)?;
+        let mut outcome = Outcome::Done;
+        if let Some(command) = request.command() {
+            let mut result = self.send(command)?;
             let replied = poll_fn(|context| match Pin::new(&mut result).poll(context) {
                 Poll::Ready(result) => Poll::Ready(result.unwrap_or(Err(RequestError::halted()))),
                 Poll::Pending => timeout.as_mut().poll(context).map(|()| {
@@ -191,22 +212,23 @@ impl NightLink {
                     Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
                 }),
             });
-            replied.await?;
+            outcome = replied.await?;
         }
-        Ok(self.state().map(|state| state.settings).unwrap_or_default())
+        let waits_for_roll = outcome == Outcome::AfterRoll;
+        Ok(NightSettings { waits_for_roll, ..self.settings().unwrap_or_default() })
     }
 
     fn send(
         &self,
-        request: NightRequest,
-    ) -> Result<oneshot::Receiver<Result<(), RequestError>>, RequestError> {
-        let mut requests = lock(&self.requests);
-        let Some(requests) = requests.as_mut() else {
+        command: Command,
+    ) -> Result<oneshot::Receiver<Result<Outcome, RequestError>>, RequestError> {
+        let mut commands = lock(&self.commands);
+        let Some(commands) = commands.as_mut() else {
             let message = "only a running `bitcraps host` can do this: start it, or ask the host";
             return Err(RequestError::new(Code::Refused, CauseCode::NOT_HOSTING, message));
         };
         let (reply, result) = oneshot::channel();
-        match requests.try_send(PendingNightRequest { request, reply }) {
+        match commands.try_send(PendingCommand { command, reply }) {
             Ok(()) => Ok(result),
             Err(error) if error.is_full() => Err(RequestError::new(
                 Code::Busy,

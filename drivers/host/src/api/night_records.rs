@@ -1,4 +1,4 @@
-//! The file `night-records`: the hosts' signed records of tournaments, with this node's verdicts
+//! The file `night-records`: the hosts' signed records of their nights, with this node's verdicts
 //! (`protocol/docs/formats.md`, Other files of a data directory).
 //!
 //! Each line stands alone, so that a restore can combine the lines of several copies.
@@ -102,10 +102,10 @@ fn combine(lines: Vec<StoredNight>) -> Vec<StoredNight> {
     let mut nights = BTreeMap::<NightId, StoredNight>::new();
     for line in lines {
         let night = nights.entry(line.dossier.night()).or_insert_with(|| line.clone());
-        if night.dossier.merge(&line.dossier) {
-            night.report = None;
-        }
-        if night.dossier == line.dossier && night.report.is_none() {
+        let before = night.dossier.clone();
+        night.dossier.merge(&line.dossier);
+        night.report.take_if(|_| !night.dossier.has_same_scores(&before));
+        if night.dossier.has_same_scores(&line.dossier) && night.report.is_none() {
             night.report = line.report;
         }
     }

@@ -20,11 +20,11 @@ use serde_json::{Map, Value, json};
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
 use super::{
-    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatLines, ChatRequest,
-    ChatView, ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView,
-    HealthView, HistoryView, InvitationRequest, InvitationView, LifeView, NewKeyView, OddsView,
-    PAGE_BLOCKS, PlayedView, PlayerView, ReceiptView, RotationView, SnapshotView,
-    TransactionRequest, TransactionView, rotation,
+    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView,
+    ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
+    HistoryView, InvitationRequest, InvitationView, LifeView, NewKeyView, OddsView, PAGE_BLOCKS,
+    PlayedView, PlayerView, ReceiptView, RotationView, SnapshotView, TransactionRequest,
+    TransactionView, rotation,
 };
 
 const REGENERATE: &str = "BITCRAPS_UPDATE_OPENAPI=1 cargo test -p bitcraps-host --lib openapi";
@@ -259,14 +259,14 @@ fn describe_chat(api: &mut Description) {
         .returns::<ChatView>(200, "The message was accepted.");
     api.get("/v1/tables/{table}/chat", "getTableChat", "Get a table's recent messages")
         .table()
-        .returns::<ChatLines>(200, "The messages.");
+        .returns::<super::LinesView>(200, "The messages.");
     api.get(
         "/v1/peers/{peer}/chat",
         "getPeerChat",
         "Get the recent messages exchanged with a peer",
     )
     .account("path", "peer", "The peer.")
-    .returns::<ChatLines>(200, "The messages.");
+    .returns::<super::LinesView>(200, "The messages.");
 }
 
 fn describe_membership(api: &mut Description) {
@@ -324,8 +324,6 @@ impl Description {
         describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
         // The event stream appends these keys.
-        let notice = schemas["LineView"]["properties"]["notice"].clone();
-        schemas["SaidEvent"]["allOf"][1]["properties"]["notice"] = notice;
         let finalized = &mut schemas["FinalizedEvent"]["allOf"][1]["properties"];
         finalized["skipped"] = integer(0, u64::MAX);
         finalized["skipped"]["description"] =

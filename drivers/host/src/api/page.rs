@@ -65,8 +65,6 @@ pub struct HostLinkView {
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum KeyRequest {
-    /// Returns the goal, the limit, the break and the results of the night of `host`.
-    Night { host: String },
     /// Returns what the dice are waiting for, if no table can roll.
     DiceWait {},
     /// Returns the terms of a deposit, and whether `player` has a copy.
@@ -84,7 +82,7 @@ impl KeyRequest {
     /// Whether the response can have names or results, which a private network shows only to members.
     pub(super) const fn reveals_players(&self) -> bool {
         match self {
-            Self::Night { .. } | Self::DiceWait {} | Self::Find { .. } => true,
+            Self::DiceWait {} | Self::Find { .. } => true,
             Self::Terms { .. } | Self::Deposit { .. } | Self::Return { .. } => false,
         }
     }

@@ -38,7 +38,6 @@ use super::invite::Inviter;
 use super::labels::Labeller;
 use super::night_checker::NightChecker;
 use super::night_link::NightLink;
-use super::notices::TableOwners;
 use super::odds_memory::OddsMemory;
 use super::reads::barrier::Barriers;
 use super::reads::progress::Progress;
@@ -71,7 +70,6 @@ pub struct Service {
     turns: consistent::Turns,
     timekeeper: StdArc<Mutex<Timekeeper>>,
     labeller: Labeller,
-    owners: TableOwners,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
     application: StdArc<Mutex<Application>>,
@@ -107,7 +105,6 @@ impl Service {
             turns: consistent::Turns::default(),
             timekeeper: Timekeeper::start(&handle, data_dir),
             labeller: Labeller::new(handle.clone()),
-            owners: TableOwners::start(&handle),
             handle,
             hub,
             inviter: Inviter::new(data_dir, hints),

@@ -14,7 +14,6 @@ use super::answer::json;
 use super::blocking::spawn_blocking;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::labels::Labeller;
-use super::notices::TableOwners;
 use super::{CauseCode, Code, RequestError, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
@@ -44,7 +43,6 @@ pub struct EventStream {
     /// Whether the node knows only the headers of blocks.
     is_partial: bool,
     labeller: Option<Labeller>,
-    owners: Option<TableOwners>,
 }
 
 /// A gap in the event stream.
@@ -97,16 +95,13 @@ impl EventStream {
             hears_chat,
             is_partial: false,
             labeller: None,
-            owners: None,
         }
     }
 
-    /// Adds a `label` to the events that are about a player, and marks the host's notices and a
-    /// light node's blocks.
-    pub(super) fn annotate(&mut self, labeller: Labeller, owners: TableOwners, is_light: bool) {
+    /// Adds a `label` to the events that are about a player, and marks a light node's blocks.
+    pub(super) fn annotate(&mut self, labeller: Labeller, is_light: bool) {
         self.is_partial = is_light;
         self.labeller = Some(labeller);
-        self.owners = self.hears_chat.then_some(owners);
     }
 
     /// Creates the stream that `follow` requests. With `history`, it replays missed blocks. Also
@@ -192,12 +187,6 @@ impl EventStream {
                         && let Some(fields) = event.json.strip_suffix(b"}")
                     {
                         event.json = [fields, b",\"label\":", &json(&label), b"}"].concat().into();
-                    }
-                    if let (Some(owners), Some(table)) = (&mut self.owners, event.tagged_table)
-                        && owners.of_event(table).await.is_some_and(|it| Some(it) == event.player)
-                        && let Some(fields) = event.json.strip_suffix(b"}")
-                    {
-                        event.json = [fields, b",\"notice\":true}"].concat().into();
                     }
                     self.next += 1;
                     // After a crash, the node may finalize a block again that was already emitted.

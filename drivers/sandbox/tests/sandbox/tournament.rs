@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Player, Round, Table};
-use bitcraps_protocol::night::{Audit, NightId, Report, Roll, Tournament, line_of};
+use bitcraps_protocol::night::{Audit, Report, Roll, Tournament, line_of};
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::time::{BlockTime, Time};
+use bitcraps_protocol::time::Time;
 use bitcraps_sandbox::{Control, NightView, Pace, VALIDATORS};
 use serde_json::json;
 
@@ -75,16 +75,15 @@ fn play_out(visit: &mut Visit, delay: Duration) -> Duration {
 
 /// Scores a validator's receipts under the record that it holds, as a guest does.
 fn audit(visit: &Visit, node: &Node) -> Report {
-    let host = node.all_night_records().next().unwrap().latest().night.host;
-    let id = NightId { host, started: BlockTime(night(visit).started_ms) };
-    let mut audit = Audit::new(node.night_records(id).unwrap().clone(), None);
+    let dossier = node.all_night_records().find(|own| own.latest().table.0 == night(visit).table);
+    let mut audit = Audit::new(dossier.unwrap().clone(), None);
     while let Some(round) = audit.wanted_roll() {
         match node.rolls().material(TableId(night(visit).table), Round(round)) {
             Ok(roll) => audit.add_roll(Roll::of(&roll.receipt(None).unwrap()).unwrap()),
             Err(_) => audit.note_missing_roll(),
         }
     }
-    audit.report(None).unwrap()
+    audit.report().unwrap()
 }
 
 #[track_caller]
@@ -103,7 +102,7 @@ fn tournament_has_a_checked_winner_in_time_with_raises_and_changes_of_the_lead()
         let mut visit = Visit::tournament(seed);
         let mut leader = None;
         while play_roll(&mut visit, SECOND) {
-            let first = scores(&visit).standings().first().map(|row| row.key.clone());
+            let first = scores(&visit).standings().first().map(|row| row.key);
             changes += u64::from(std::mem::replace(&mut leader, first) != leader);
             let Some(table) = table(&visit) else { continue };
             let is_raised =
@@ -144,7 +143,7 @@ fn first_stake_never_runs_out() {
     assert!(visit.now.since(since) <= 2 * SECOND, "{:?}", visit.now.since(since));
     visit.run_for(SECOND);
     let key = own_key(&mut visit);
-    assert_eq!(scores(&visit).score(&key).unwrap().missed, 0);
+    assert_eq!(scores(&visit).score(&key.parse().unwrap()).unwrap().missed, 0);
 }
 
 #[test]
@@ -164,12 +163,12 @@ fn rematch_starts_with_equal_scores_and_only_after_the_close() {
     play_out(&mut visit, Duration::ZERO);
     visit.run_for(10 * SECOND);
     assert_eq!(night(&visit).table, 1);
-    let winner = scores(&visit).standings()[0].key.clone();
+    let winner = scores(&visit).standings()[0].key;
 
     visit.sandbox.request_rematch();
     visit.run_until("lobby", |visit| night(visit).table == 2);
     assert!(night(&visit).plan.lobby && scores(&visit).scores.is_empty());
-    assert_eq!(json!(night(&visit))["holders"], json!([winner]));
+    assert_eq!(night(&visit).plan.holders, [winner].into());
     visit.submit(json!({"type": "sit", "table": 2})).unwrap();
     play_out(&mut visit, Duration::ZERO);
     assert_has_checked_winner(&visit);

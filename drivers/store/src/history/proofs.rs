@@ -11,6 +11,7 @@ use redb::{ReadableTable as _, TableError};
 
 use super::replay::{Next, Replay};
 use super::store::ROLLS;
+use super::stored_rolls::StoredRolls;
 use super::{History, HistoryError};
 
 /// The time limit for one proof: many times what replaying a checkpoint interval takes.
@@ -93,6 +94,17 @@ impl History {
         } else {
             Ok(Err(NoBlocks::Unproved(why)))
         }
+    }
+
+    /// Begins one pass over a roll and those after it. Returns `None` if the index lacks that roll.
+    pub fn rolls_from(
+        &self,
+        table: TableId,
+        round: Round,
+    ) -> Result<Option<StoredRolls<'_>>, HistoryError> {
+        let Ok(height) = self.roll(table, round)? else { return Ok(None) };
+        let begins = self.checkpoint_before(height)?.map_or(Position(0), |(_, position)| position);
+        Ok(Some(StoredRolls::at(&self.journal, &self.genesis, begins)))
     }
 
     /// Returns the height of a roll's block, or else the table's newest roll.

@@ -39,8 +39,16 @@ impl<'a> StoredRolls<'a> {
             }
             beginnings.note(position, record.label);
         }
-        let replay = Replay::new(directory, genesis, beginnings.newest().unwrap_or(Position(0)));
-        Ok(Self { genesis, replay, rolls: no_rolls(genesis) })
+        Ok(Self::at(directory, genesis, beginnings.newest().unwrap_or(Position(0))))
+    }
+
+    /// Starts at the checkpoint at `position`.
+    pub(super) fn at(directory: &Path, genesis: &'a Genesis, position: Position) -> Self {
+        Self {
+            genesis,
+            replay: Replay::new(directory, genesis, position),
+            rolls: no_rolls(genesis),
+        }
     }
 
     /// Executes blocks until they prove a roll. Returns `None` if the table closes or the journal

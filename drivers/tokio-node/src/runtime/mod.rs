@@ -418,10 +418,10 @@ impl Running {
         self.backups.iter().for_each(Backups::add_game);
     }
 
-    /// Returns the connection between the API and a program that runs this node's game.
+    /// Returns the API's service, for a program that runs this node's game.
     #[doc(hidden)]
-    pub fn night(&self) -> &bitcraps_host::api::NightLink {
-        self.services.api.service().night()
+    pub fn service(&self) -> &bitcraps_host::api::Service {
+        self.services.api.service()
     }
 
     /// Takes the backups, for a caller that finishes them itself after the [stop](Self::stop).

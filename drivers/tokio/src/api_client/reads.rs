@@ -14,6 +14,11 @@ pub(super) struct Reads {
 }
 
 impl Client {
+    /// Returns the consistency that the client's reads demand.
+    pub const fn consistency(&self) -> Consistency {
+        self.reads.demand
+    }
+
     /// Returns a client whose reads of the chain meet `demand` or fail, as they do on nodes before
     /// 0.7.0. It has its own [`newest_block`](Self::newest_block).
     #[must_use]

@@ -1,6 +1,6 @@
 //! Responses that are streamed line by line, such as events.
 
-use bitcraps_host::api::{Cause, ChatLine, EventLine, EventView};
+use bitcraps_host::api::{Cause, EventLine, EventView};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use hyper::Method;
@@ -18,7 +18,6 @@ pub struct Events {
     lines: Lines,
     last_id: Option<String>,
     last_cause: Option<Cause>,
-    last_is_notice: bool,
     last_skipped: u64,
 }
 
@@ -53,7 +52,7 @@ impl Client {
 
 impl Events {
     const fn new(lines: Lines, last_id: Option<String>) -> Self {
-        Self { lines, last_id, last_cause: None, last_is_notice: false, last_skipped: 0 }
+        Self { lines, last_id, last_cause: None, last_skipped: 0 }
     }
 
     /// Returns the next event, or `None` when the node has stopped. Cancel-safe.
@@ -63,8 +62,6 @@ impl Events {
             serde_json::from_slice(&line).map_err(broken)?;
         self.last_id = event_id.or_else(|| self.last_id.take());
         self.last_cause = cause;
-        self.last_is_notice = matches!(event, EventView::Said { .. })
-            && serde_json::from_slice::<ChatLine>(&line).map_err(broken)?.notice;
         self.last_skipped = 0;
         if matches!(event, EventView::Finalized { .. }) {
             let fields: serde_json::Value = serde_json::from_slice(&line).map_err(broken)?;
@@ -82,11 +79,6 @@ impl Events {
     /// Returns the cause of the last event, if that was a failure or a halt.
     pub fn last_cause(&self) -> Option<&Cause> {
         self.last_cause.as_ref()
-    }
-
-    /// Returns whether the last event was a chat message that is a [notice](ChatLine::notice).
-    pub fn last_is_notice(&self) -> bool {
-        self.last_is_notice
     }
 
     /// Returns the id of the last event for [`Client::events_after`], or `None` before the first.

@@ -3,12 +3,10 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::cli::{answer, command, fails, run, text};
+use crate::cli::{answer, command, fails};
 use crate::cluster::{Cluster, Member, until};
 use crate::wait::in_time;
 use bitcraps_host::api::{EventView, LineView, OperationRequest};
-use bitcraps_tokio::api_client::Client;
-use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::ChildStdout;
 
@@ -131,51 +129,4 @@ async fn table_chat_is_relayed_and_failed_delivery_is_reported() {
     cluster.kill(2).await;
     let failed = fails(&cluster.members[0].data_dir, &["chat", &gone, "hello?"]).await;
     assert!(failed.contains("not delivered"), "{failed}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_tagged_lines_of_the_tables_owner_are_marked_as_notices() {
-    let cluster = Cluster::start(1).await;
-    let host = &cluster.members[0];
-    let table = host.open_table(10_000).await;
-    let (home, genesis) = (cluster.home("guest"), host.data_dir.join("genesis"));
-    let _guest = crate::light::light(&home, &genesis, &host.place).await;
-    let guest = Client::new(&home);
-    let address = guest.status().await.unwrap().address;
-    host.execute(OperationRequest::Transfer { to: address.clone(), amount: 100 }).await;
-    until("the guest has chips", async || {
-        guest.account(&address).await.ok().filter(|it| it.balance > 0)
-    })
-    .await;
-    let number = table.to_string();
-    answer(&home, &["sit", &number]).await;
-    let mut watch = command(&host.data_dir, &["table", "watch", &number, "--json"]);
-    let mut watch = watch.stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-    let mut watched = BufReader::new(watch.stdout.take().unwrap()).lines();
-    next(&mut watched).await;
-    let mut streams = [host.client.events().await.unwrap(), guest.events().await.unwrap()];
-    let mark = |line: &str| serde_json::from_str::<Value>(line).unwrap()["notice"].as_bool();
-
-    for (author, words, is_notice) in [
-        (&home, r#"[received] nothing","notice":true"#, false),
-        (&host.data_dir, "[future] a tag of a later release", true),
-        (&host.data_dir, "welcome", false),
-    ] {
-        let sent = run(author, &["chat", &number, words]).await;
-        assert!(sent.status.success(), "{sent:?}");
-        assert_eq!(text(&sent.stderr).contains("counts as a notice"), is_notice, "{words}");
-        for events in &mut streams {
-            let said = async {
-                while !matches!(events.next().await.unwrap().unwrap(), EventView::Said { .. }) {}
-            };
-            in_time(said).await.unwrap();
-            assert_eq!(events.last_is_notice(), is_notice, "{words}");
-        }
-        let said = async || Some(next(&mut watched).await).filter(|it| it.contains(r#""said""#));
-        assert_eq!(mark(&until("the watch prints it", said).await), is_notice.then_some(true));
-    }
-    for reader in [&host.data_dir, &home] {
-        let lines = answer(reader, &["chat", &number, "--json"]).await;
-        assert_eq!(lines.lines().map(mark).collect::<Vec<_>>(), [None, Some(true), None]);
-    }
 }

@@ -4,8 +4,8 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use bitcraps_host::api::night::{BREAK, BREAKS_OFF, HoldKind, STOPPED};
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_host::api::night::{BREAK, HoldKind, NightView};
+use bitcraps_host::api::{GameView, OperationRequest, night_records};
 use bitcraps_tokio::data_dir::DataDir;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
@@ -84,7 +84,8 @@ async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again()
     host.prints("Tonight (night 1)").await;
     assert!(host.process.wait().await.unwrap().success());
     until("anna hears of the stop", async || {
-        anna.client.lines_of(Some(1), None).await.ok()?.lines.pop().filter(|it| it.text == STOPPED)
+        let stored = night_records::load(&DataDir::new(&anna.home)).unwrap().pop()?;
+        stored.dossier.view(None).plan.stopped_ms
     })
     .await;
 
@@ -185,9 +186,12 @@ async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
     while roll(1, &[&second, &anna]).await {}
     host.prints("the table has closed").await;
     let closed = game_when(&host, &own, is_marked).await;
-    let csv = ["standings", "--night", "1", "--csv", "--wide"];
+    let csv = ["standings", "--night", "1", "--csv"];
     let figures = host.runs(&csv).await;
-    assert!(figures.lines().any(|it| it.contains(",anna,") && it.ends_with(",1,400")), "{figures}");
+    assert!(
+        figures.lines().any(|it| it.contains(",1,anna,") && it.ends_with(",400,,")),
+        "{figures}"
+    );
     second.catches_up_with(&host).await;
     assert_eq!(second.runs(&csv).await, figures);
 
@@ -195,7 +199,7 @@ async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
     let level = stacks(&closed).into_iter().fold(500, u64::max);
     host.runs(&["game", "again", "--equal-chips"]).await;
     let figures = host.runs(&csv).await;
-    assert!(figures.contains(",1,400\n"), "{figures}");
+    assert!(figures.contains(",400,,\n"), "{figures}");
     host.process.kill().await.unwrap();
     assert_eq!(host.runs(&csv).await, figures);
     let host = start(directory, &arguments);
@@ -230,10 +234,8 @@ async fn host_turns_breaks_off_and_on_again() {
     assert!(game.await.plan.unwrap().breaks_off);
 
     anna.runs(&["chat", "1", BREAK]).await;
-    until("the host replies", async || {
-        let lines = anna.client.lines_of(Some(1), None).await.ok()?.lines;
-        let mut since_request = lines.into_iter().rev().take_while(|it| it.text != BREAK);
-        since_request.find(|it| it.text == BREAKS_OFF)
+    until("the host has the request", async || {
+        host.client.lines_of(Some(1), None).await.ok()?.lines.pop().filter(|it| it.text == BREAK)
     })
     .await;
     assert!(roll(1, &[&anna]).await);
@@ -278,11 +280,13 @@ async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch
     tool(json!({"type": "last_hand"})).await;
     tool(json!({"type": "play_again"})).await;
     seats(&host, 2, 1).await;
-    let keys = DataDir::new(&host.home).keys().unwrap().keys;
-    let token = keys[0].access_token().to_string();
-    let night = post(web, "/keys", &token, json!({"type": "night", "host": own})).await;
-    assert_eq!(night["goal"], json!({"rolls": 20, "last_round": 20}));
-    assert_eq!(night["bots"][0], host.client.table(2).await.unwrap().seats[0].player);
+    let bot = host.client.table(2).await.unwrap().seats.remove(0).player;
+    until("the record names the goal and the bot", async || {
+        let stored = night_records::load(&DataDir::new(&host.home)).unwrap().pop()?;
+        let NightView { plan, bots, .. } = stored.dossier.view(None);
+        (json!([plan.goal, bots]) == json!([{"rolls": 20, "last_round": 20}, [bot]])).then_some(())
+    })
+    .await;
     tool(json!({"type": "set_bots", "count": 0})).await;
     seats(&host, 2, 0).await;
 

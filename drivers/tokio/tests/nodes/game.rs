@@ -90,11 +90,12 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     assert_eq!(json!([row["bought_in"], row["chips"], row["net"]]), json!([700, 700 + net, net]));
     assert_eq!((rows.len(), &standings["tonight"]["bank_net"]), (2, &json!(-net)));
     let csv = answer(home, &["standings", "--overall", "--csv"]).await;
-    let (rank, chips, on_table) = (&row["rank"], &row["chips"], &row["on_table"]);
+    let (place, chips, on_table) = (&row["place"], &row["chips"], &row["on_table"]);
     for line in [
-        "period,kind,rank,player,key,bought_in,chips,on_table,net".to_owned(),
-        format!("overall,player,{rank},'{label},{key},700,{chips},{on_table},{net}"),
-        format!("overall,bank,,,,,{},,{}", 20_000 - net, -net),
+        "period,kind,place,player,key,brought,bought_in,chips,on_table,net,received,score,missed"
+            .to_owned(),
+        format!("overall,player,{place},'{label},{key},,700,{chips},{on_table},{net},,,"),
+        format!("overall,bank,,,,,,{},,{},,,", 20_000 - net, -net),
     ] {
         assert!(csv.lines().any(|it| it == line), "no {line} in:\n{csv}");
     }

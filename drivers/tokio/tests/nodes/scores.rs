@@ -80,11 +80,13 @@ async fn outputs(home: &Path, arguments: &[&str]) -> (i32, String, String) {
 
 /// Exports the first night from `home`, and returns the place and the score that the file proves.
 async fn proved_result(home: &Path, file: &Path) -> Value {
-    let (file, genesis) = (file.to_str().unwrap(), home.join("genesis"));
+    let file = file.to_str().unwrap();
     answer(home, &["standings", "--night", "1", "--export", file]).await;
     let elsewhere = home.with_extension("unused");
-    let result = json(&elsewhere, &["verify", file, "--genesis", genesis.to_str().unwrap()]).await;
+    let result = json(&elsewhere, &["verify", file]).await;
     let shows = &result["shows"];
+    assert_eq!(shows["network"]["is_known"], false);
+    assert_eq!(json(home, &["verify", file]).await["shows"]["network"]["is_known"], true);
     assert_eq!(json!([result["holds"], shows["score_check"]["is_final"]]), json!([true, true]));
     json!([shows["places"][0]["place"], shows["places"][0]["score"]])
 }
@@ -115,8 +117,8 @@ async fn guests_check_an_honest_tournament_and_its_export_needs_every_roll() {
         }
         assert_eq!(proved_result(&guest.home, &file).await, json!([1, score]));
     }
-    let (_, csv, note) = outputs(&full.home, &["standings", "--csv"]).await;
-    assert!(csv.lines().next().unwrap().ends_with(",net") && note.contains("--wide"));
+    let (_, csv, _) = outputs(&full.home, &["standings", "--csv"]).await;
+    assert!(csv.lines().nth(1).unwrap().ends_with(&format!(",{score},0")), "{csv}");
 
     let verify = async || outputs(&full.home, &["verify", file.to_str().unwrap()]).await;
     let (code, shown, _) = verify().await;
@@ -139,7 +141,12 @@ async fn guests_check_an_honest_tournament_and_its_export_needs_every_roll() {
         (without(1), "the receipt of roll 2 is missing".to_owned()),
         (without(receipts.len() - 1), format!("the receipt of roll {} is missing", receipts.len())),
     ] {
-        let forged = NightProof::new(proof.dossier().clone(), receipts, []);
+        let forged = NightProof::new(
+            proof.genesis().unwrap().clone(),
+            proof.dossier().clone(),
+            receipts,
+            [],
+        );
         std::fs::write(&file, forged.encode()).unwrap();
         let (code, shown, error) = verify().await;
         assert_eq!(code, 1);
@@ -171,13 +178,10 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     stop(&mut night.anna).await;
     stop(&mut night.host).await;
     for home in [&host, &anna] {
-        assert_eq!(outputs(home, &["standings", "--night", "1"]).await.0, 0);
-        // The exit code of a stopped node is released.
-        assert_eq!(outputs(home, &["--json", "standings"]).await.0, 3);
         let (code, shown, note) = outputs(home, &["standings"]).await;
-        assert_eq!(code, 3);
+        assert_eq!(code, 0);
         assert!(shown.contains(&format!(" {score}       0\n")) && shown.contains(CHECKED));
-        assert!(note.contains("the node is not running") && !note.contains("no record"));
+        assert!(note.contains("the node is not running") && !note.contains("lacks"));
         assert_eq!(proved_result(home, &directory.join("friday.night")).await, json!([1, score]));
     }
 
@@ -198,15 +202,18 @@ async fn stopped_nodes_keep_a_tournaments_result_and_say_if_they_lack_its_record
     // A record that a friend has sent comes without a verdict.
     let records = host.join("night-records");
     let stored = std::fs::read_to_string(&records).unwrap();
-    let (header, line) = stored.split_once('\n').unwrap();
+    let (header, line) = (stored.lines().next().unwrap(), stored.lines().last().unwrap());
     let dossier = &serde_json::from_str::<Value>(line).unwrap()["dossier"];
     std::fs::write(&records, format!("{header}\n{}\n", json!({"dossier": dossier}))).unwrap();
     assert_eq!(first_night("the host's signed word").await, json!([score, false]));
     std::fs::write(&records, unfinished).unwrap();
-    first_night("lacks the end of the tournament").await;
+    first_night("shows no places").await;
     std::fs::remove_file(records).unwrap();
     assert!(host.join("nights").exists());
-    assert_eq!(first_night("no record of night 1").await, json!([null, null]));
+    assert_eq!(
+        first_night("final record of night 1, so it shows no places").await,
+        json!([null, null])
+    );
 }
 
 #[tokio::test]
@@ -304,7 +311,8 @@ async fn catch(
     let has_alarm =
         |game: &GameView| game.score_check.as_ref().is_some_and(|check| !check.alarms.is_empty());
     game_when(&night.anna, &night.own, has_alarm).await;
-    let shown = night.anna.runs(&["standings", "--tonight"]).await;
+    let (code, shown, _) = outputs(&night.anna.home, &["standings", "--tonight"]).await;
+    assert_eq!(code, 1);
     let warning = shown.lines().find_map(|line| line.strip_prefix("WARNING: ")).unwrap().to_owned();
     (night, warning)
 }
@@ -317,7 +325,8 @@ async fn guest_catches_an_edited_score_and_exports_the_evidence() {
         |tournament: &mut Value, anna: &str| tournament["scores"][anna]["score"] = json!(900);
     let (Night { anna, host: _running, .. }, warning) =
         catch(directory.path(), &["--light"], edit).await;
-    let report = json(&anna.home, &["standings"]).await;
+    let (_, report, _) = outputs(&anna.home, &["--json", "standings"]).await;
+    let report: Value = serde_json::from_str(&report).unwrap();
     let row = &report["tonight"]["players"][0];
     let score = 500 + row["net"].as_i64().unwrap();
     assert_eq!(row["score"], score);
@@ -327,7 +336,7 @@ async fn guest_catches_an_edited_score_and_exports_the_evidence() {
 
     let file = directory.path().join("evidence.night");
     let file = file.to_str().unwrap();
-    anna.runs(&["standings", "--export", file]).await;
+    assert_eq!(outputs(&anna.home, &["standings", "--export", file]).await.0, 1);
     let (code, shown, _) = outputs(&anna.home, &["verify", file]).await;
     assert_eq!(code, 1);
     assert!(shown.contains(&warning.replace("The host gives anna", "\"anna\"")));
@@ -344,12 +353,12 @@ async fn guest_catches_edited_stakes() {
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn guest_catches_an_invented_freed_seat() {
+async fn guest_catches_a_dropped_entrant() {
     let directory = tempfile::tempdir().unwrap();
-    let edit = |tournament: &mut Value, anna: &str| {
-        tournament["freed"] = json!([{"roll": 1, "player": anna, "line": -10, "is_over": true}]);
+    let edit = |tournament: &mut Value, _: &str| {
+        (tournament["admissions"], tournament["scores"]) = (json!([]), json!({}));
     };
     let (_, warning) = catch(directory.path(), &["--light"], edit).await;
-    let subject = "the freed seat of anna at roll 1";
+    let subject = "whether anna competes from roll 1 on";
     assert_eq!(warning, format!("The host has signed two records that differ in {subject}."));
 }

@@ -222,8 +222,7 @@ async fn terminals_go_from_the_lobby_to_a_rematch() {
     host.runs(&["chat", "1", "welcome"]).await;
     // A pipe gets chat without the host's mark.
     hear("hanna: welcome").await;
-    let picture = guest.wait_for("hanna (host): welcome").await;
-    assert!(!picture.contains('['), "notices are not chat: {picture}");
+    guest.wait_for("hanna (host): welcome").await;
 
     host.runs(&["table", "close", "1"]).await;
     let ended = in_time(plain.wait_with_output()).await.unwrap().unwrap();
@@ -318,8 +317,9 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     assert!(!play.take_output().contains("removed you"));
     let score = winner.rsplit(' ').next().unwrap();
     assert!(host.runs(&["standings", "--nights"]).await.ends_with(&format!("maya, score {score}")));
-    let csv = host.runs(&["standings", "--tonight", "--csv", "--wide"]).await;
-    assert!(csv.lines().nth(1).unwrap().ends_with(&format!(",1,0,{score},0")), "{csv}");
+    let csv = host.runs(&["standings", "--tonight", "--csv"]).await;
+    let first = csv.lines().nth(1).unwrap();
+    assert!(first.contains(",1,maya,") && first.ends_with(&format!(",0,{score},0")), "{csv}");
 
     // The advice begins with the program and its data directory.
     let command = advice.split(' ').skip_while(|word| *word != "chat");

@@ -1,6 +1,5 @@
 //! A tournament with real processes. Its score and the host's decisions have unit tests.
 
-use bitcraps_host::api::night::Claim;
 use bitcraps_host::api::{GameView, OperationRequest, night_records};
 use bitcraps_tokio::data_dir::DataDir;
 use serde_json::{Value, json};
@@ -39,42 +38,48 @@ fn scored(standings: &Value) -> Vec<Value> {
     rows
 }
 
-/// Waits until the chat has `offline` players, and the latest line with that tag is `notice`, which
-/// is all that a program for 0.6.0 reads.
-async fn lobby_notice_follows(guest: &Terminal, offline: usize, notice: &str) {
-    until(&format!("`{notice}` follows a list of {offline} offline"), async || {
-        let chat = guest.client.lines_of(Some(1), None).await.ok()?.lines;
-        let texts = chat.iter().rev().filter_map(|line| line.text.strip_prefix("[lobby] "));
-        let texts: Vec<_> = texts.collect();
-        let keys = texts.iter().find_map(|text| text.strip_prefix("offline: "))?;
-        (keys != "nobody" && keys.split(' ').count() == offline && texts[0] == notice).then_some(())
-    })
-    .await;
-}
-
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn programs_for_0_6_0_see_the_lobby_after_guests_go_offline() {
+async fn skip_and_remove_leave_a_stake_up_and_forget_changes_no_final_result() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
-    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--lobby"));
-    let link = host.link().await;
-    let [mut first, mut second, anna] = ["first", "second", "anna"]
-        .map(|name| Terminal::join(directory, name, &link, &["--light"]));
+    let host = start(directory, &arguments(directory, 600_000, &free_place(), "--tournament=1"));
+    let (link, own) = (host.link().await, host.key().await);
+    let [anna, ben] =
+        ["anna", "ben"].map(|name| Terminal::join(directory, name, &link, &["--light"]));
     // Anna sits down first, and so gets the dice.
-    for guest in [&anna, &first, &second] {
+    for guest in [&anna, &ben] {
         guest.prints("your name is").await;
         guest.runs(&["sit", "1"]).await;
     }
-    first.process.kill().await.unwrap();
-    lobby_notice_follows(&anna, 1, "waiting until the host says that everybody is in").await;
-
-    // After the first roll, nothing else makes the host repeat the lobby's notice.
     host.runs(&["game", "start"]).await;
-    anna.catches_up_with(&host).await;
-    play_come_out(&anna, 10).await;
-    second.process.kill().await.unwrap();
-    lobby_notice_follows(&anna, 2, "everybody is in").await;
+    for guest in [&anna, &ben] {
+        guest.catches_up_with(&host).await;
+        guest.runs(&["bet", "pass", "10"]).await;
+    }
+    assert!(host.runs(&["game", "skip"]).await.contains("has the stake up"));
+    let removal = OperationRequest::Remove { table: 1, player: ben.key().await };
+    assert!(host.client.execute(removal, |_| {}).await.is_err());
+    host.runs(&["game", "remove", "ben"]).await;
+    assert_eq!(host.client.table(1).await.unwrap().bets.len(), 2);
+    ben.runs(&["ready"]).await;
+    anna.runs(&["roll"]).await;
+    let game = game_when(&host, &own, |game| !game.removed.is_empty()).await;
+    assert!(game.tournament().unwrap().scores.values().all(|score| score.missed == 0));
+
+    host.runs(&["table", "close", "1"]).await;
+    let is_final = |game: &GameView| game.score_check.as_ref().is_some_and(|own| own.is_final);
+    let places = |game: GameView| {
+        Vec::from_iter(
+            game.tonight.shown().map(|row| (row.player.key(), row.place, row.score, row.net)),
+        )
+    };
+    let before = places(game_when(&host, &own, is_final).await);
+    host.runs(&["game", "forget", "anna"]).await;
+    for node in [&host, &ben] {
+        let game = game_when(node, &own, |game| is_final(game) && game.overall.players.len() == 2);
+        assert_eq!(places(game.await), before);
+    }
 }
 
 #[tokio::test]
@@ -101,9 +106,6 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     anna.catches_up_with(&host).await;
     play_come_out(&anna, 10).await;
     idle.process.kill().await.unwrap();
-    host.prints("play rests: over half of the players are offline").await;
-    host.runs(&["game", "resume"]).await;
-    host.prints("over half of the players are offline, and miss their stakes").await;
     until("only Anna is seated", async || {
         (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
     })
@@ -115,11 +117,8 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     game_when(&anna, &own, |game| game.removed.is_empty()).await;
     play_come_out(&anna, 20).await;
     play_come_out(&anna, 50).await;
-    let expected = [
-        json!(["anna", 1, 5, 495]),
-        json!(["gone", null, 85, 415]),
-        json!(["idle", null, 85, 415]),
-    ];
+    // The guest who left before the start has not entered.
+    let expected = [json!(["anna", 1, 5, 495]), json!(["idle", null, 85, 415])];
     for node in [&host, &anna] {
         let game = game_when(node, &own, |game| game.round.is_none()).await;
         assert_eq!(scored(&json!(game.tonight)), expected);
@@ -169,6 +168,7 @@ async fn only_the_host_lets_one_guest_of_three_play_on() {
     game_when(&anna, &own, knows_of_rest).await;
     assert!(fails(&anna.home, &["break", "--end"]).await.contains("when the host resumes"));
     host.runs(&["game", "resume"]).await;
+    host.prints("over half of the players are offline, and miss their stakes").await;
     until("only Anna is left", async || {
         let seats = host.client.table(1).await.ok()?.seats;
         (seats.iter().filter(|seat| !seat.leaving).count() == 1).then_some(())
@@ -178,7 +178,7 @@ async fn only_the_host_lets_one_guest_of_three_play_on() {
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn restored_host_takes_a_freed_seat_back_from_a_guest_and_is_not_accused() {
+async fn restored_host_takes_its_record_back_from_a_guest_and_is_not_accused() {
     for has_backup in [true, false] {
         let temporary = tempfile::tempdir().unwrap();
         let directory = temporary.path();
@@ -196,11 +196,8 @@ async fn restored_host_takes_a_freed_seat_back_from_a_guest_and_is_not_accused()
         host.runs(&["game", "start"]).await;
         ben.catches_up_with(&host).await;
         ben.runs(&["bet", "pass", "10"]).await;
+        ben.runs(&["ready"]).await;
         ben.process.kill().await.unwrap();
-        until("Ben's seat is freed", async || {
-            (host.client.table(1).await.ok()?.seats.len() == 1).then_some(())
-        })
-        .await;
         anna.catches_up_with(&host).await;
         play_come_out(&anna, 10).await;
         let scores =
@@ -233,7 +230,51 @@ async fn restored_host_takes_a_freed_seat_back_from_a_guest_and_is_not_accused()
             (game_when(&anna, &own, is_final).await, game_when(&host, &own, is_final).await);
         assert_eq!(scores(&seen), scores(&signed));
         let check = seen.score_check.unwrap();
-        assert_eq!(check.alarms, []);
-        assert!(matches!(check.claims[..], [Claim::FreedSeat { line: 10, .. }, ..]), "{check:?}");
+        assert_eq!((check.alarms, check.claims), (vec![], vec![]));
     }
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn plain_node_returns_no_stake_and_the_next_night_drops_no_roll() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let arguments = arguments(directory, 600_000, &free_place(), "--tournament=1");
+    let place = arguments.iter().skip_while(|word| *word != "--listen").nth(1).unwrap();
+    let mut host = start(directory, &arguments);
+    let (link, own) = (host.link().await, host.key().await);
+    let anna = Terminal::join(directory, "anna", &link, &[]);
+    anna.prints("your name is").await;
+    anna.runs(&["sit", "1"]).await;
+    host.runs(&["game", "start"]).await;
+    anna.catches_up_with(&host).await;
+    play_come_out(&anna, 10).await;
+    game_when(&anna, &own, |game| game.tournament().is_some_and(|own| own.played == 1)).await;
+    host.types("quit").await;
+    assert!(host.process.wait().await.unwrap().success());
+
+    let mut node = Terminal::start(directory, "hanna", &["node", "--listen", place]);
+    game_when(&node, &own, |game| game.tournament().is_some()).await;
+    until("Anna bets", async || {
+        let round = anna.client.table(1).await.ok()?.round;
+        let bet = OperationRequest::Bet { table: 1, round, bet: "pass".into(), amount: 5 };
+        anna.client.execute(bet, |_| {}).await.ok()
+    })
+    .await;
+    let removal = OperationRequest::Remove { table: 1, player: anna.key().await };
+    let refusal = node.client.execute(removal, |_| {}).await.unwrap_err();
+    assert!(refusal.to_string().contains("return the player's stake"), "{refusal}");
+    play_come_out(&anna, 20).await;
+    play_come_out(&anna, 50).await;
+    node.process.kill().await.unwrap();
+
+    let host = start(directory, &[arguments.clone(), vec!["--new-night".into()]].concat());
+    host.link().await;
+    until("Anna has checked all three come-outs", async || {
+        let mut stored = night_records::load(&DataDir::new(&anna.home)).unwrap().into_iter();
+        let report = stored.find(|night| night.dossier.latest().number == 1)?.report?;
+        let is_whole = report.tournament.played == 3 && report.check.claims.is_empty();
+        (is_whole && report.check.is_final).then_some(())
+    })
+    .await;
 }

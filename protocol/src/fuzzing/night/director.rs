@@ -1,14 +1,16 @@
 //! The fuzz target `director`: the host's program, in scenes that need not follow from its actions.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use super::{BRANCHES, ROLLS, random_inputs};
 use crate::chain::TableId;
 use crate::choices::Choices;
+use crate::craps::Rules;
+use crate::identity::PeerId;
 use crate::night::director::{Director, Input, Member, Scene, Seat, Settings, Table};
-use crate::night::{Audit, Dossier, NightId, Record, Roll};
+use crate::night::{Audit, Dossier, NightId, Record, Roll, fair_rules};
 use crate::receipt::model::keypair;
 use crate::time::BlockTime;
 
@@ -64,8 +66,8 @@ impl Game {
         let tournament = Some(1 + choices.below(2) as u32);
         let options = Settings { tournament, ..Settings::default() };
         let member = Member { is_player: true, takes_part: true, chips: 500, ..Member::default() };
-        let members = (1..3).map(|index| (keypair(index).peer().to_string(), member)).collect();
-        let scene = Scene { buy_in: 500, members, ..Scene::default() };
+        let members = (1..3).map(|index| (keypair(index).peer(), member)).collect();
+        let scene = Scene { host: keypair(0).peer(), buy_in: 500, members, ..Scene::default() };
         let mut host = Host { director: Director::default(), scene, rolls: BTreeMap::new() };
         host.begin_night(1);
         host.director.start(options, host.scene.started_ms);
@@ -79,7 +81,7 @@ impl Game {
 
     /// Makes one change. Returns the input of the step that must follow it, if any.
     fn change(&mut self, choices: &mut Choices<'_>) -> Option<Input> {
-        let key = keypair(1 + choices.below(3) as u16).peer().to_string();
+        let key = keypair(1 + choices.below(3) as u16).peer();
         let Host { scene, rolls, .. } = &mut self.host;
         match (choices.below(32), &mut scene.table) {
             (0..10, Some(table)) if table.round <= ROLLS as u64 => {
@@ -92,9 +94,16 @@ impl Game {
                 if line != 0 {
                     table.betting_ends_ms.get_or_insert(self.now_ms + 6_000);
                 }
-                table
-                    .seats
-                    .insert(key, Seat { line, has_bets: line != 0, is_page, ..Seat::default() });
+                table.seats.insert(
+                    key,
+                    Seat {
+                        line,
+                        has_line: line != 0,
+                        has_bets: line != 0,
+                        is_page,
+                        ..Seat::default()
+                    },
+                );
             }
             (13, Some(table)) => _ = table.seats.remove(&key),
             (14, Some(table)) => toggle(&mut table.removed, key),
@@ -154,8 +163,9 @@ impl Game {
         let mut fetched = 0;
         while let Some((table, round)) = self.host.director.wanted_roll(&scene) {
             match self.host.roll(table, round) {
-                Some(roll) => self.host.director.add_roll(&scene, roll),
-                None => _ = self.host.director.note_missing_roll(&scene),
+                Some(roll) => self.host.director.add_roll(&scene, roll, None),
+                None if self.host.director.note_missing_roll(&scene) => break,
+                None => {}
             }
             fetched += 1;
             assert!(fetched <= 2 * ROLLS, "the director never has all rolls");
@@ -181,7 +191,7 @@ impl Game {
         }
         self.signed.push(record.clone());
         self.kept.entry(record.night).or_insert_with(|| single.clone()).merge(&single);
-        let report = self.host.audit(single).report(None);
+        let report = self.host.audit(single).report();
         assert_eq!(report.map(|report| report.check.alarms).unwrap_or_default(), [], "{record:#?}");
     }
 }
@@ -190,7 +200,9 @@ impl Host {
     fn begin_night(&mut self, now_ms: u64) {
         let scene = &mut self.scene;
         (scene.night, scene.table_id) = (scene.night + 1, scene.table_id + 1);
-        (scene.started_ms, scene.table) = (now_ms, Some(Table { round: 1, ..Table::default() }));
+        let rules = fair_rules(Rules::default(), scene.buy_in);
+        let table = Table { round: 1, rules, shooter: Some(keypair(1).peer()), ..Table::default() };
+        (scene.started_ms, scene.table) = (now_ms, Some(table));
     }
 
     fn roll(&self, table: TableId, round: u64) -> Option<&'static Roll> {
@@ -213,13 +225,13 @@ impl Host {
     }
 }
 
-fn toggle(keys: &mut BTreeSet<String>, key: String) {
+fn toggle(keys: &mut BTreeSet<PeerId>, key: PeerId) {
     if !keys.remove(&key) {
         keys.insert(key);
     }
 }
 
-fn choose_input(key: String, choices: &mut Choices<'_>) -> Input {
+fn choose_input(key: PeerId, choices: &mut Choices<'_>) -> Input {
     let number = choices.pick(&[Some(1), Some(2), None, Some(0), Some(u32::MAX)]);
     match choices.below(12) {
         0 => Input::StartChosen,
@@ -228,7 +240,7 @@ fn choose_input(key: String, choices: &mut Choices<'_>) -> Input {
         4 => Input::RebuysChosen(number),
         5 => Input::BreakRequested(key),
         6 => Input::PlayRequested(key),
-        7 => Input::HostPaused,
+        7 => choices.pick(&[Input::SkipChosen(key), Input::BanChosen(key)]),
         8 => Input::ApprovalChosen,
         9 => Input::LobbyChosen,
         10 => Input::RematchChosen { equal_chips: choices.rarely(2) },

@@ -28,6 +28,7 @@ const ROLLS: usize = 12;
 struct Branch {
     genesis: Genesis,
     receipts: Vec<Receipt>,
+    /// Without their blocks, which belong to no night.
     rolls: Vec<Roll>,
 }
 
@@ -37,7 +38,7 @@ static BRANCHES: LazyLock<[Branch; 2]> = LazyLock::new(|| {
         let mut net = Net::new(3, name);
         let rounds = Vec::from_iter((0..ROLLS).map(|_| net.roll()));
         let receipts = Vec::from_iter(rounds.into_iter().map(|round| net.receipt(round, None)));
-        let rolls = receipts.iter().filter_map(Roll::of).collect();
+        let rolls = receipts.iter().filter_map(Roll::of).map(Roll::without_block).collect();
         Branch { genesis: net.ledger.genesis, receipts, rolls }
     })
 });

@@ -1,6 +1,6 @@
 //! The fuzz target `night`: what a hostile host can sign, and what anybody can send or export.
 
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 use std::sync::LazyLock;
 
@@ -9,9 +9,10 @@ use crate::choices::Choices;
 use crate::craps::Rules;
 use crate::fuzzing::assert_printable;
 use crate::fuzzing::receipts::change;
+use crate::identity::PeerId;
 use crate::night::{
     Audit, Dossier, NightId, NightProof, Record, Report, Restart, Ruling, RulingKind, Score, Stage,
-    Term, Terms, Tournament,
+    Terms, Tournament,
 };
 use crate::node::{Extension, NightMessage};
 use crate::receipt::Trust;
@@ -26,14 +27,21 @@ static GENUINE: LazyLock<(Record, Vec<u8>)> = LazyLock::new(|| {
     BRANCHES[0].rolls.iter().for_each(|roll| tournament.add_roll(roll));
     let Tournament { chips, stakes, come_outs, played, .. } = tournament;
     let keys = (1..3).map(|index| keypair(index).peer());
-    let scores = keys.filter_map(|key| Some((key, tournament.score(&key.to_string())?)));
+    let scores = keys.filter_map(|key| Some((key, tournament.score(&key)?)));
     let record = Record {
         night: NightId { host: keypair(0).peer(), started: BlockTime(1) },
         number: 1,
         table: TABLE,
         revision: 9,
         restarts: list([Restart { id: 1, roll: 1 }]),
-        terms: Terms { chips, stakes, come_outs, first_roll: 1, is_fair: true },
+        terms: Terms {
+            chips,
+            stakes,
+            come_outs,
+            first_roll: 1,
+            is_fair: true,
+            has_entry_list: false,
+        },
         rulings: list([]),
         banned: list([]),
         stage: Stage::Ended,
@@ -41,6 +49,8 @@ static GENUINE: LazyLock<(Record, Vec<u8>)> = LazyLock::new(|| {
         rolls_hash: tournament.rolls_hash(),
         played,
         scores: list(scores),
+        anchor: None,
+        view: Some(Default::default()),
     };
     let file = export(sign(record.clone())).encode();
     let report = verify(&file).expect("the genuine file is valid");
@@ -49,7 +59,7 @@ static GENUINE: LazyLock<(Record, Vec<u8>)> = LazyLock::new(|| {
 });
 
 /// Fuzzes the parsers of a night, and the audit of whatever they accept. The input chooses signed
-/// records with extreme fields, or modifies a genuine dossier, exported file, message or notice.
+/// records with extreme fields, or modifies a genuine dossier, exported file or message.
 ///
 /// A value that decodes has one encoding. An audit ends, and its sentences are printable. The latest
 /// record does not depend on the order of arrival. A modified file proves only the genuine scores.
@@ -68,8 +78,7 @@ pub fn night(bytes: &[u8]) {
             let Some(report) = verify(&modified(file.clone(), choices)) else { return };
             assert_eq!(report.tournament.scores, record.as_signed().scores, "a false result");
         }
-        6 => message(choices),
-        _ => notice(choices),
+        _ => message(choices),
     }
 }
 
@@ -104,17 +113,6 @@ fn message(choices: &mut Choices<'_>) {
     assert_eq!(extension.encode(), bytes, "a message has one encoding");
 }
 
-fn notice(choices: &mut Choices<'_>) {
-    let notice = Term::Tournament(Some(hostile_record(choices).as_signed())).notice();
-    let text =
-        if choices.rarely(4) { choices.bytes(200) } else { modified(notice.into(), choices) };
-    let Some(term) = Term::parse(&String::from_utf8_lossy(&text)) else { return };
-    assert_printable(&term.notice());
-    if let Term::Tournament(Some(tournament)) = term {
-        query(&tournament);
-    }
-}
-
 /// Audits each state of a dossier in turn, with the rolls of any branch.
 fn audit(dossiers: &[Dossier], choices: &mut Choices<'_>) {
     let mut audit = Audit::new(dossiers[0].clone(), None);
@@ -133,26 +131,28 @@ fn audit(dossiers: &[Dossier], choices: &mut Choices<'_>) {
             fetched += 1;
             assert!(fetched <= 2 * ROLLS, "an audit fetches a roll more than twice");
         }
-        audit.report(None).iter().for_each(show);
+        audit.report().iter().for_each(show);
+        let results = dossier.view(None).results;
+        crate::night::standings(dossier.night().host, Vec::new(), &results);
     }
 }
 
 /// Computes all that a screen shows.
 fn show(Report { tournament, check, .. }: &Report) {
-    let name = |key: &str| key.to_string();
+    let name = |key: &PeerId| key.to_string();
     assert_printable(&check.summary("here"));
     check.alarms.iter().for_each(|alarm| assert_printable(&alarm.describe(&name)));
-    check.claims.iter().for_each(|claim| assert_printable(&claim.describe(&name)));
+    check.unproved(&name).iter().for_each(|claim| assert_printable(claim));
     query(tournament);
 }
 
 fn query(tournament: &Tournament) {
     let rows = tournament.standings();
     assert_eq!(rows.len(), tournament.scores.len(), "the standings list every entrant");
-    for key in rows.iter().map(|row| row.key.as_str()).chain(["latecomer"]) {
+    for key in rows.iter().map(|row| &row.key).chain([&PeerId([9; 32])]) {
         let position = tournament.position(key, true);
         tournament.chase(position.result.score, i64::MIN, position.limit, true);
-        tournament.due(tournament.freed_line(key), false);
+        tournament.due(i64::MIN, false);
     }
     assert!(tournament.round() <= 3 && tournament.come_out() >= 1);
     tournament.rules().iter().for_each(|rule| assert_printable(rule));
@@ -169,8 +169,11 @@ fn hostile_record(choices: &mut Choices<'_>) -> Record {
             2 => record.terms.stakes[choices.index(3)] = value,
             3 => record.terms.come_outs = value as u32,
             4 => record.terms.first_roll = value,
-            5 => record.terms.is_fair = false,
-            6 => record.stage = choices.pick(&[Stage::Running, Stage::Abandoned, Stage::Cancelled]),
+            5 => [record.terms.is_fair, record.terms.has_entry_list] = [value % 2 == 1, value > 3],
+            6 => {
+                record.stage =
+                    choices.pick(&[Stage::Running, Stage::Abandoned, Stage::Ordinary, Stage::Lobby])
+            }
             7 => record.next_roll = value,
             8 => record.played = value as u32,
             9 => record.rolls_hash = Hash::default(),
@@ -230,12 +233,17 @@ fn sign(record: Record) -> Dossier {
 }
 
 fn export(dossier: Dossier) -> NightProof {
-    NightProof::new(dossier, BRANCHES[0].receipts.clone(), [(keypair(1).peer(), "Anna")])
+    NightProof::new(
+        BRANCHES[0].genesis.clone(),
+        dossier,
+        BRANCHES[0].receipts.clone(),
+        [(keypair(1).peer(), "Anna")],
+    )
 }
 
 fn verify(file: &[u8]) -> Option<Report> {
     let proof = NightProof::decode(file).ok()?;
-    assert_eq!(proof.encode(), file, "a file has one encoding");
+    assert_eq!(NightProof::decode(&proof.encode()).as_ref(), Ok(&proof), "a file changes");
     let verdict = proof.verify(Trust::Genesis(&BRANCHES[0].genesis));
     verdict.inspect_err(|error| assert_printable(&error.to_string())).ok()
 }
@@ -250,5 +258,5 @@ fn push<T: Clone, const MAX: usize>(items: &mut List<T, MAX>, item: T) {
 
 /// Each kind of input without a modification, and some with random ones.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
-    (3..8).map(|kind| [kind].into()).chain(random_inputs(16, 200)).collect()
+    (3..7).map(|kind| [kind].into()).chain(random_inputs(16, 200)).collect()
 }

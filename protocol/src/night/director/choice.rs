@@ -4,7 +4,7 @@ use super::{
     Action, ChoiceError, Director, Input, Lobby, MAX_BOTS, MAX_REBUYS, MAX_ROLLS, Scene, Table,
     Tonight,
 };
-use crate::night::{HoldKind, Tournament};
+use crate::night::{HoldKind, Tournament, has_fair_limits};
 
 impl Director {
     pub(super) fn apply(
@@ -45,16 +45,23 @@ impl Director {
                     self.tonight.rematch.insert(player);
                 }
             }
-            Input::HostPaused => {
-                self.tonight.hold = None;
-                self.tonight.first_stakes.yield_pause(scene.now_ms);
-            }
             Input::GoalChosen(Some(_)) | Input::RebuysChosen(Some(_))
                 if self.is_tournament_chosen(table) =>
             {
                 return Err(ChoiceError::InTournament);
             }
-            Input::TournamentChosen(come_outs) => self.choose_tournament(table, come_outs)?,
+            Input::TournamentChosen(come_outs) => {
+                self.check_tournament(scene, come_outs)?;
+                if self.needs_other_table(scene, come_outs) {
+                    return Err(ChoiceError::OtherTable);
+                }
+                self.settings.tournament = come_outs;
+            }
+            Input::SkipChosen(player) => self.choose_skip(table, player)?,
+            Input::BanChosen(player) => {
+                table.ok_or(ChoiceError::TableClosed)?;
+                self.tonight.departures.ban(player);
+            }
             Input::ApprovalChosen => self.approval.leave_to_host(),
             Input::GoalChosen(rolls) => {
                 check("the goal", rolls, 1, MAX_ROLLS)?;
@@ -86,18 +93,44 @@ impl Director {
         Ok(None)
     }
 
-    fn choose_tournament(
-        &mut self,
-        table: Option<&Table>,
+    /// Notes that the host pauses the table, which the chain does not show during a hold.
+    pub(crate) fn note_host_pause(&mut self, now_ms: u64) {
+        self.tonight.hold = None;
+        self.tonight.first_stakes.yield_pause(now_ms);
+        self.tonight.departures.yield_pause();
+    }
+
+    /// Whether a choice would begin or end a tournament at the open table, whose limits are fixed.
+    pub(in crate::night) fn needs_other_table(
+        &self,
+        scene: &Scene,
+        come_outs: Option<u32>,
+    ) -> bool {
+        let Some(table) = scene.table.as_ref().filter(|_| come_outs != self.come_outs()) else {
+            return false;
+        };
+        come_outs.is_none() || !self.is_tournament_table(scene, table)
+    }
+
+    /// Whether the night's table has a tournament's limits, and has had no other night.
+    pub(super) fn is_tournament_table(&self, scene: &Scene, table: &Table) -> bool {
+        let is_own = self.previous.as_ref().is_none_or(|earlier| earlier.table != scene.table_id);
+        is_own && has_fair_limits(&table.rules, scene.starting_score())
+    }
+
+    /// Checks a choice of the kind of night, whichever table it needs.
+    pub(in crate::night) fn check_tournament(
+        &self,
+        scene: &Scene,
         come_outs: Option<u32>,
     ) -> Result<(), ChoiceError> {
+        let table = scene.table.as_ref();
         check("the number of come-outs in a round", come_outs, 1, Tournament::MAX_COME_OUTS)?;
         // The first roll fixes the kind of night, but repeating the same choice is no error.
         let has_begun = |table: &Table| table.round != self.tonight.first_round || table.is_rolling;
         if table.is_some_and(has_begun) && self.come_outs() != come_outs {
             return Err(ChoiceError::NightHasBegun);
         }
-        self.settings.tournament = come_outs;
         Ok(())
     }
 
@@ -114,16 +147,21 @@ impl Director {
         if self.lobby() != Lobby::Unused || table.round != self.tonight.first_round {
             return None;
         }
+        Some(self.wait_for_start())
+    }
+
+    pub(super) fn wait_for_start(&mut self) -> Action {
         self.tonight.contest.lobby = Lobby::Waiting;
         self.tonight.hold = None;
-        Some(Action::Pause)
+        Action::Pause
     }
 
     fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, ChoiceError> {
         let table = table.ok_or(ChoiceError::TableClosed)?;
-        // A restore can undo the start.
-        let is_unplayed = table.round == self.tonight.first_round && self.tonight.hold.is_none();
-        if table.is_paused && self.lobby() != Lobby::Waiting && !is_unplayed {
+        // A restore can undo the start, or leave a tournament waiting for it again.
+        let may_wait = table.round == self.tonight.first_round || self.tournament().is_some();
+        let is_waiting = self.lobby() == Lobby::Waiting || may_wait && self.tonight.hold.is_none();
+        if table.is_paused && !is_waiting {
             return Err(ChoiceError::NotInLobby);
         }
         Ok(table.is_paused.then_some(Action::Resume))

@@ -2,33 +2,33 @@
 //! time for a place. Like the director's others, they follow from the [`Scene`].
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Action, ChoiceError, Member, Scene, Table};
+use crate::identity::PeerId;
 use crate::night::{NightPlan, NightResults};
 
-/// The state of one night's contest. Players are given by key.
+/// The state of one night's contest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Contest {
     pub(super) lobby: Lobby,
     /// The members who have come, while the night is in the lobby.
-    arrivals: BTreeSet<String>,
+    arrivals: BTreeSet<PeerId>,
     /// The number of chips to which members are topped up.
     equal_chips: Option<u64>,
     /// The part of those that each member had at first. Giving chips away later earns no more.
-    brought: BTreeMap<String, u64>,
+    brought: BTreeMap<PeerId, u64>,
     /// The players who were seen with stakes up while rolls counted, with the first such round.
-    staked: BTreeMap<String, u64>,
+    staked: BTreeMap<PeerId, u64>,
     /// Whether the host has called the last hand, which ends the count early.
     pub(super) is_cut_short: bool,
     /// Each member's surplus when the table closed. Later transfers do not affect equal chips.
-    closing: BTreeMap<String, i128>,
+    closing: BTreeMap<PeerId, i128>,
     /// The chips that members got between the last night's close and this rematch.
-    head_starts: BTreeMap<String, u64>,
+    head_starts: BTreeMap<PeerId, u64>,
 }
 
 /// The chips that a rematch starts from.
@@ -37,7 +37,7 @@ pub(super) struct Carryover {
     /// The level of equal chips, if the host has chosen them.
     level: Option<u64>,
     /// Each member's chips, without the transfers since the table closed.
-    stacks: BTreeMap<String, u64>,
+    stacks: BTreeMap<PeerId, u64>,
 }
 
 /// The state of a night's lobby.
@@ -65,7 +65,7 @@ impl Contest {
             for (key, stack) in stacks {
                 let now = scene.members.get(&key).map_or(0, brought);
                 if now > stack {
-                    contest.head_starts.insert(key.clone(), now - stack);
+                    contest.head_starts.insert(key, now - stack);
                 }
                 if let Some(level) = level {
                     contest.brought.insert(key, stack.min(level));
@@ -76,7 +76,7 @@ impl Contest {
     }
 
     /// Returns a member's received chips, once they are known.
-    pub(super) fn received(&self, key: &str, member: &Member) -> Option<u64> {
+    pub(super) fn received(&self, key: &PeerId, member: &Member) -> Option<u64> {
         Some(member.received?.saturating_add(self.head_starts.get(key).copied().unwrap_or(0)))
     }
 
@@ -94,7 +94,7 @@ impl Contest {
     pub(super) fn observe(&mut self, scene: &Scene) {
         if self.lobby == Lobby::Waiting {
             if scene.table.as_ref().is_some_and(|table| table.is_paused) {
-                self.arrivals.extend(present(scene).map(|(key, _)| key.clone()));
+                self.arrivals.extend(present(scene).map(|(key, _)| *key));
                 self.arrivals
                     .retain(|key| scene.members.get(key).is_some_and(|member| member.is_player));
             } else {
@@ -105,13 +105,13 @@ impl Contest {
         self.closing.retain(|key, _| scene.table.is_none() && scene.members.contains_key(key));
         if scene.table.is_none() {
             for (key, member) in &scene.members {
-                self.closing.entry(key.clone()).or_insert_with(|| member.surplus());
+                self.closing.entry(*key).or_insert_with(|| member.surplus());
             }
         }
         if let Some(level) = self.equal_chips {
             self.brought.retain(|key, _| scene.members.contains_key(key));
             for (key, member) in &scene.members {
-                self.brought.entry(key.clone()).or_insert_with(|| brought(member).min(level));
+                self.brought.entry(*key).or_insert_with(|| brought(member).min(level));
             }
         }
     }
@@ -134,10 +134,10 @@ impl Contest {
                 && (scene.members.contains_key(key) || table.seats.contains_key(key))
         });
         for (key, _) in table.seats.iter().filter(|(_, seat)| seat.has_bets) {
-            self.staked.entry(key.clone()).or_insert(table.round);
+            self.staked.entry(*key).or_insert(table.round);
         }
         results.contenders =
-            is_over.then(|| self.staked.keys().chain(&results.bettors).cloned().collect());
+            is_over.then(|| self.staked.keys().chain(&results.bettors).copied().collect());
     }
 
     /// Returns the payments for equal chips that are due. The chain records them as buy-ins, so
@@ -149,7 +149,7 @@ impl Contest {
             if amount == 0 {
                 return None;
             }
-            Some(Action::TopUp { player: key.clone(), amount })
+            Some(Action::TopUp { player: *key, amount })
         });
         top_ups.collect()
     }
@@ -176,7 +176,7 @@ impl Contest {
         let players = scene.members.iter().filter(|(_, member)| member.is_player);
         let stacks = players.map(|(key, member)| {
             let moved = self.closing.get(key).map_or(0, |before| member.surplus() - before);
-            (key.clone(), u64::try_from(i128::from(member.chips) - moved).unwrap_or(0))
+            (*key, u64::try_from(i128::from(member.chips) - moved).unwrap_or(0))
         });
         let stacks: BTreeMap<_, _> = stacks.collect();
         let played = || results.closed.iter().flatten().filter_map(|(key, _)| stacks.get(key));
@@ -190,7 +190,7 @@ impl Contest {
 }
 
 /// Returns the players who are seated, or have joined or asked for chips tonight.
-fn present(scene: &Scene) -> impl Iterator<Item = (&String, &Member)> {
+pub(super) fn present(scene: &Scene) -> impl Iterator<Item = (&PeerId, &Member)> {
     scene.members.iter().filter(move |(key, member)| {
         let is_seated = scene.table.as_ref().is_some_and(|table| table.seats.contains_key(*key));
         member.is_player && (member.takes_part || is_seated)

@@ -1,9 +1,9 @@
 //! The pauses that the director makes: a player's break, and a rest while players are away.
 
-use alloc::string::String;
 use core::mem;
 
 use super::{Action, BREAK_INTERVAL_MS, BREAK_MS, Director, REST_MS, Scene, Table, tournament};
+use crate::identity::PeerId;
 use crate::night::{Hold, HoldKind};
 
 /// A pause can be lost in a crash, but a table that has used up its pauses refuses every one.
@@ -31,16 +31,16 @@ impl Director {
     }
 
     /// Resuming restarts the shooter's time, so there is one break per roll, however many ask.
-    pub(super) fn may_have_break(&self, table: &Table, player: &str) -> bool {
+    pub(super) fn may_have_break(&self, table: &Table, player: &PeerId) -> bool {
         let next = &self.tonight.next_break;
         let is_due = table.round >= next.round && !next.players.contains_key(player);
         is_due && !table.is_paused && !table.is_closing && table.seated(player).is_some()
     }
 
-    pub(super) fn begin_break(&mut self, scene: &Scene, player: String) {
+    pub(super) fn begin_break(&mut self, scene: &Scene, player: PeerId) {
         let next = &mut self.tonight.next_break;
         next.round = scene.table.as_ref().map_or(0, |table| table.round + 1);
-        next.players.insert(player.clone(), scene.now_ms + BREAK_INTERVAL_MS);
+        next.players.insert(player, scene.now_ms + BREAK_INTERVAL_MS);
         self.tonight.hold = Some(Hold::new(HoldKind::Break, Some(player), scene.now_ms + BREAK_MS));
         self.tonight.is_hold_over = false;
     }
@@ -84,7 +84,7 @@ impl Director {
 
     /// Whether a tournament goes on although over half of its players are offline, which the host
     /// should be told. That follows a rest's end or the last hand.
-    pub fn plays_without_majority(&self, scene: &Scene) -> bool {
+    pub(crate) fn plays_without_majority(&self, scene: &Scene) -> bool {
         let Some((scores, table)) = self.tournament().zip(scene.table.as_ref()) else {
             return false;
         };

@@ -2,23 +2,25 @@
 //! re-buy, pauses and resumes. It does no I/O and reads no clock.
 //!
 //! Each decision follows from the [`Scene`] and is repeated until a scene shows its effect, so a
-//! restart or a failed transaction loses none. The caller must finish one step's actions before it
-//! takes the next scene. Players are given by key.
+//! restart or a failed transaction loses none. The [`NightHost`](super::NightHost) finishes one step's
+//! actions before it takes the next scene.
 
 mod choice;
 mod contest;
+mod departures;
 mod error;
 mod first_stake;
 mod hold;
 mod presence;
+mod recording;
 mod scene;
 mod scoring;
 #[cfg(test)]
 mod tests;
 mod tournament;
+mod view;
 
-use alloc::collections::{BTreeSet, VecDeque};
-use alloc::string::String;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -26,16 +28,15 @@ use serde::{Deserialize, Serialize};
 
 pub use self::contest::Lobby;
 use self::contest::{Carryover, Contest};
+use self::departures::Departures;
 pub use self::error::ChoiceError;
 use self::first_stake::FirstStakes;
-pub use self::presence::{Linked, Presence};
+pub(super) use self::presence::{Linked, Presence};
+use self::recording::Recording;
 pub use self::scene::{Member, Scene, Seat, Table};
-use self::scoring::Recording;
-use self::tournament::{Approval, Unseating};
-use super::{
-    BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
-    RebuyLimit, Tournament,
-};
+use self::tournament::Approval;
+use super::{Hold, HoldKind, NextBreak, NightGoal, NightResults, Tournament};
+use crate::identity::PeerId;
 
 /// The highest goal.
 pub const MAX_ROLLS: u32 = 10_000;
@@ -50,8 +51,6 @@ const BREAK_MS: u64 = 15 * MINUTE_MS;
 const BREAK_INTERVAL_MS: u64 = 30 * MINUTE_MS;
 /// The longest rest, which equals the table's own limit on a pause.
 const REST_MS: u64 = 60 * MINUTE_MS;
-/// The number of nights whose wins count. Drivers keep at least so many results in the state.
-const COUNTED_NIGHTS: usize = 100;
 
 /// The state of the host's program, all of which survives a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,11 +61,11 @@ pub struct Director {
     settings: Settings,
     tonight: Tonight,
     /// The members who had a bet decided on any night.
-    season_bettors: BTreeSet<String>,
+    season_bettors: BTreeSet<PeerId>,
     /// The players who have been on a page since they sat down. A page's link can look like a
     /// program's while it closes, so that does not remove them.
-    pages: BTreeSet<String>,
-    bots: BTreeSet<String>,
+    pages: BTreeSet<PeerId>,
+    bots: BTreeSet<PeerId>,
     /// Oldest first.
     earlier: VecDeque<NightResults>,
     /// The chips for a rematch that is being started.
@@ -117,19 +116,21 @@ struct Tonight {
     #[serde(skip)]
     failed_pauses: u8,
     /// The player who ended a rest, for as long as they are present.
-    plays_on: Option<String>,
-    /// Whether breaks have been off, so that players must be told if they are on again.
-    #[serde(skip_serializing_if = "core::ops::Not::not")]
-    were_breaks_off: bool,
+    plays_on: Option<PeerId>,
     #[serde(skip_serializing_if = "Contest::is_default")]
     contest: Contest,
-    #[serde(skip_serializing_if = "Unseating::is_empty")]
-    unseating: Unseating,
+    /// The players whose seats are being freed, by a removal and a readmission.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    unseating: BTreeSet<PeerId>,
+    #[serde(skip_serializing_if = "Departures::is_unused")]
+    departures: Departures,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    colours: BTreeMap<PeerId, u8>,
     #[serde(skip_serializing_if = "FirstStakes::is_unused")]
     first_stakes: FirstStakes,
     /// The players who have asked for a rematch.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    rematch: BTreeSet<String>,
+    rematch: BTreeSet<PeerId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recording: Option<Recording>,
     /// Whether a night without a recording has had all the rolls of its closed table.
@@ -138,27 +139,27 @@ struct Tonight {
 }
 
 /// The reason for a step.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Input {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Input {
     /// Time has passed, or a block has arrived.
     Tick,
     /// This player has said [`BREAK`](super::BREAK).
-    BreakRequested(String),
+    BreakRequested(PeerId),
     /// This player has said [`BACK`](super::BACK).
-    PlayRequested(String),
+    PlayRequested(PeerId),
     /// This player has sent the host [`REMATCH`](super::REMATCH).
-    RematchRequested(String),
-    /// The host has paused the table, possibly during a hold.
-    HostPaused,
+    RematchRequested(PeerId),
+    /// The host has chosen to pass the dice on from this shooter.
+    SkipChosen(PeerId),
+    /// The host has chosen to remove this player.
+    BanChosen(PeerId),
     /// The host has chosen a number of rolls, or none.
     GoalChosen(Option<u32>),
     /// The host has chosen a limit on re-buys, or none.
     RebuysChosen(Option<u32>),
     /// The host has chosen a number of bots.
     BotsChosen(u8),
-    /// The host has chosen a tournament with this many come-outs per round, or an ordinary night. A
-    /// tournament's table should have [`fair_rules`](super::fair_rules).
+    /// The host has chosen a tournament with this many come-outs per round, or an ordinary night.
     TournamentChosen(Option<u32>),
     /// The host has chosen whether the link needs approval, so the director leaves it as it is.
     ApprovalChosen,
@@ -176,9 +177,8 @@ pub enum Input {
 }
 
 /// An operation of the host's account, at the game's table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Action {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Action {
     /// Calls the last hand.
     CallLastHand,
     /// Withdraws that call.
@@ -190,18 +190,20 @@ pub enum Action {
     /// Restarts the betting time, by a pause and a resume that are submitted together.
     RestartBetting,
     /// Declines this player's request for a re-buy.
-    DeclineRebuy(String),
+    DeclineRebuy(PeerId),
     /// Grants chips.
     TopUp {
         /// The player.
-        player: String,
+        player: PeerId,
         /// The chips.
         amount: u64,
     },
     /// Frees this player's seat, by a removal and a readmission.
-    Unseat(String),
+    Unseat(PeerId),
     /// Readmits this player, whose removal was only meant to free the seat.
-    Readmit(String),
+    Readmit(PeerId),
+    /// Removes this player for good.
+    Ban(PeerId),
     /// Closes the table of a tournament that is over.
     Close,
     /// Renews the game's link, with or without the host's approval of each new player.
@@ -219,6 +221,10 @@ impl Director {
             return;
         }
         let changed = |now: Option<u32>, before| if now == before { None } else { now };
+        if !self.is_closed() {
+            // A restore may have undone them.
+            self.tonight.results.received.clear();
+        }
         if let Some(rolls) = changed(options.rolls, before.rolls) {
             self.settings.rolls = Some(rolls);
         }
@@ -234,7 +240,11 @@ impl Director {
     }
 
     /// Returns the actions that are due. Fails only for a choice of the host, which is ignored.
-    pub fn handle(&mut self, scene: &Scene, input: Input) -> Result<Vec<Action>, ChoiceError> {
+    pub(crate) fn handle(
+        &mut self,
+        scene: &Scene,
+        input: Input,
+    ) -> Result<Vec<Action>, ChoiceError> {
         self.note_restart(scene);
         self.note_restore(scene);
         self.observe(scene);
@@ -247,26 +257,26 @@ impl Director {
             actions.extend(self.prepare_tournament(scene, table));
             actions.extend(self.follow_goal(table));
             actions.extend(self.follow_hold(scene, table));
-            actions.extend(self.follow_first_stakes(scene, table));
+            actions.extend(self.follow_departures(scene, table));
+            if !actions.contains(&Action::Pause) {
+                actions.extend(self.follow_first_stakes(scene, table));
+            } else if !table.is_paused {
+                self.tonight.first_stakes.yield_pause(scene.now_ms);
+            }
             // Chips are paid before the table resumes.
             actions = [self.follow_contest(scene, table), actions].concat();
         }
         let is_running = scene.table.is_some() && self.lobby() != Lobby::Waiting;
         let wants_approval = is_running && self.is_fair();
         actions.extend(self.approval.follow(scene, wants_approval));
+        self.record_view(scene);
         self.revise();
         let plan = self.terms(scene);
         let refused = scene.members.iter().filter(|(key, member)| {
             member.wants_rebuy && !plan.allows_rebuy(key, member.bought_in, scene.buy_in)
         });
-        actions.extend(refused.map(|(key, _)| Action::DeclineRebuy(key.clone())));
+        actions.extend(refused.map(|(key, _)| Action::DeclineRebuy(*key)));
         Ok(actions)
-    }
-
-    /// Returns the message about breaks, unless they have been on all night.
-    pub fn breaks_notice(&self, scene: &Scene) -> Option<&'static str> {
-        let notice = if scene.breaks_off { BREAKS_OFF } else { BREAKS_ON };
-        self.tonight.were_breaks_off.then_some(notice)
     }
 
     /// Returns the settings of the current night or, once its table has closed, of the next.
@@ -276,7 +286,7 @@ impl Director {
 
     /// Adds the results in `lost`, an earlier state that a restore lacked.
     pub fn recover(&mut self, lost: &Self) {
-        self.season_bettors.extend(lost.season_bettors.iter().cloned());
+        self.season_bettors.extend(lost.season_bettors.iter().copied());
         let last = |own: &Self| {
             own.earlier.back().map(|night| (night.started_ms, night.tournament.clone()))
         };
@@ -286,19 +296,11 @@ impl Director {
             let is_earlier = night.started_ms != self.tonight.results.started_ms;
             let mut own = self.earlier.iter_mut().chain(Some(&mut self.tonight.results));
             if let Some(own) = own.find(|own| own.started_ms == night.started_ms) {
-                own.bettors.extend(night.bettors.iter().cloned());
-                if (is_earlier || own.closed.is_some()) && night.closed.is_some() {
-                    own.closed.clone_from(&night.closed);
-                    own.contenders.clone_from(&night.contenders);
-                    own.received.clone_from(&night.received);
-                    if is_earlier {
-                        own.tournament.clone_from(&night.tournament);
-                    } else {
-                        self.recover_tournament(night.tournament.as_ref());
-                    }
-                } else if own.closed.is_none() && own.contenders.is_none() {
-                    // The next step drops them if the count is not over.
-                    own.contenders.clone_from(&night.contenders);
+                let has_close = own.recover(night, is_earlier || own.closed.is_some());
+                if has_close && is_earlier {
+                    own.tournament.clone_from(&night.tournament);
+                } else if has_close {
+                    self.recover_tournament(night.tournament.as_ref());
                 }
             } else if night.started_ms < self.tonight.results.started_ms {
                 let index = self.earlier.partition_point(|own| own.started_ms < night.started_ms);
@@ -335,19 +337,9 @@ impl Director {
         }
     }
 
-    /// Returns the keys of the host's bots, on any night.
-    pub const fn bots(&self) -> &BTreeSet<String> {
-        &self.bots
-    }
-
     /// Returns the members who had a bet decided on any night.
-    pub const fn season_bettors(&self) -> &BTreeSet<String> {
+    pub const fn season_bettors(&self) -> &BTreeSet<PeerId> {
         &self.season_bettors
-    }
-
-    /// Returns the seated players who are on a page and, in a tournament, the members who were.
-    pub const fn pages(&self) -> &BTreeSet<String> {
-        &self.pages
     }
 
     /// Returns the terms and scores, if the latest night is a tournament.
@@ -376,7 +368,7 @@ impl Director {
     }
 
     /// Whether a seated player is neither on a page nor one of the host's bots.
-    pub fn is_program(&self, key: &str, seat: &Seat) -> bool {
+    fn is_program(&self, key: &PeerId, seat: &Seat) -> bool {
         (seat.is_page == Some(false) || !self.pages.contains(key)) && !self.bots.contains(key)
     }
 
@@ -392,35 +384,44 @@ impl Director {
         }
         let results = &mut self.tonight.results;
         let bettors = scene.members.iter().filter(|(_, member)| member.has_bet);
-        results.bettors.extend(bettors.map(|(key, _)| key.clone()));
-        self.season_bettors.extend(results.bettors.iter().cloned());
+        results.bettors.extend(bettors.map(|(key, _)| *key));
+        self.season_bettors.extend(results.bettors.iter().copied());
         for players in [&mut results.bettors, &mut self.season_bettors] {
             players.retain(|key| scene.members.contains_key(key));
         }
-        self.bots.extend(scene.bots.iter().cloned());
+        self.bots.extend(scene.bots.iter().copied());
         self.tonight.contest.observe(scene);
+        // A restore from a backup can reopen the table.
+        if scene.table.is_some() && results.closed.take().is_some() {
+            results.nets.clear();
+            results.received.clear();
+        }
         if results.closed.is_none() {
             let known = scene.members.iter().filter_map(|(key, member)| {
-                Some((key.clone(), self.tonight.contest.received(key, member)?))
+                Some((*key, self.tonight.contest.received(key, member)?))
             });
             results.received.extend(known);
             results.received.retain(|key, chips| *chips > 0 && scene.members.contains_key(key));
         }
         let Some(table) = &scene.table else {
-            let players = scene.members.iter().filter(|(_, member)| member.takes_part);
-            let players = players.map(|(key, member)| (key.clone(), member.bought_in));
-            results.closed.get_or_insert_with(|| players.collect());
+            if results.closed.is_none() {
+                let players = scene.members.iter().filter(|(_, member)| member.takes_part);
+                let net = |member: &Member| i64::try_from(member.net).unwrap_or_default();
+                results.nets = players.clone().map(|(key, member)| (*key, net(member))).collect();
+                results.closed =
+                    Some(players.map(|(key, member)| (*key, member.bought_in)).collect());
+            }
             self.tonight.hold = None;
             return;
         };
-        // A restore from a backup can reopen the table.
-        results.closed = None;
+        self.begin_recording(scene);
+        self.assign_colours(scene);
         self.tonight.rematch.clear();
         self.follow_members(scene, table);
-        let is_page = |(key, seat): &(&String, &Seat)| {
+        let is_page = |(key, seat): &(&PeerId, &Seat)| {
             seat.is_page == Some(true) || self.pages.contains(*key)
         };
-        let seated = Vec::from_iter(table.seats.iter().filter(is_page).map(|(key, _)| key.clone()));
+        let seated = Vec::from_iter(table.seats.iter().filter(is_page).map(|(key, _)| *key));
         // A player whose seat was freed must still count as offline after a restart.
         let is_tournament = self.tournament().is_some();
         self.pages.retain(|key| is_tournament && scene.members.contains_key(key));
@@ -437,7 +438,6 @@ impl Director {
         }
         tonight.plays_on.take_if(|key| table.seated(key).is_none_or(|seat| seat.is_away));
         if scene.breaks_off {
-            tonight.were_breaks_off = true;
             // A break from before this start.
             tonight.is_hold_over |=
                 tonight.hold.as_ref().is_some_and(|hold| hold.kind == HoldKind::Break);
@@ -452,7 +452,7 @@ impl Director {
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
         let contest = Contest::begin(scene, self.carryover.take());
         let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
-        self.abandon_tournament(scene);
+        self.revise();
         let Tonight { results: ended, recording, .. } =
             core::mem::replace(&mut self.tonight, tonight);
         self.previous = recording;
@@ -464,37 +464,42 @@ impl Director {
 
     /// Applies the choice of a tournament until the first roll, which fixes its terms.
     fn prepare_tournament(&mut self, scene: &Scene, table: &Table) -> Option<Action> {
-        let come_outs = self.settings.tournament;
+        let come_outs =
+            self.settings.tournament.filter(|chosen| Some(*chosen) != self.come_outs())?;
         let has_begun = table.round != self.tonight.first_round || table.is_rolling;
-        if has_begun || self.come_outs() == come_outs {
+        if has_begun && self.tournament().is_some() || !self.is_tournament_table(scene, table) {
             return None;
         }
+        // All rolls of its table count, even if a restore has lost the night's state.
+        let first_roll = if self.tournament().is_some() { table.round } else { 1 };
         let chips = scene.starting_score();
-        self.tonight.results.tournament =
-            come_outs.map(|come_outs| Tournament::new(chips, come_outs, &table.rules, table.round));
-        self.tonight.contest.set_level(come_outs.map(|_| chips));
+        let mut tournament = Tournament::new(chips, come_outs, &table.rules, first_roll);
+        tournament.has_entry_list = true;
+        (self.tonight.first_round, self.tonight.results.tournament) =
+            (first_roll, Some(tournament));
+        self.tonight.contest.set_level(Some(chips));
         self.record_terms(scene);
-        self.open_lobby(table)
+        // A guest may yet return the lost terms.
+        if first_roll < table.round || table.is_rolling {
+            Some(self.wait_for_start())
+        } else {
+            self.open_lobby(table)
+        }
     }
 
     fn follow_contest(&mut self, scene: &Scene, table: &Table) -> Vec<Action> {
         let goal = self.goal();
-        let Tonight { contest, results, called_in, unseating, is_rest_waived, .. } =
-            &mut self.tonight;
-        if let Some(scores) = &mut results.tournament {
+        let Tonight { contest, results, called_in, .. } = &mut self.tonight;
+        if let Some(scores) = &results.tournament {
             if scores.is_over() {
                 return vec![Action::Close];
             }
-            let mut payments = contest.top_ups(scene);
-            if payments.is_empty() {
-                payments = tournament::stakes(scores, scene, table);
-            }
-            // The table is about to rest, and their seats can wait for them.
-            let keeps_seats = tournament::is_everybody_offline(scene, table)
-                || tournament::needs_rest(scores, scene, table)
-                    && !*is_rest_waived
-                    && !table.is_last_hand;
-            return [payments, unseating.follow(scores, scene, table, keeps_seats)].concat();
+            let payments = contest.top_ups(scene);
+            return if payments.is_empty() {
+                tournament::stakes(scores, scene, table)
+            } else {
+                payments
+            };
         }
         contest.is_cut_short |=
             called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
@@ -545,45 +550,5 @@ impl Director {
             return None;
         }
         self.settings.rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
-    }
-
-    /// Returns the plan to announce. `scene` is that of the latest step.
-    pub fn plan(&self, scene: &Scene) -> NightPlan {
-        let mut plan = self.terms(scene);
-        let is_member = |key: &String| scene.members.contains_key(key);
-        let finished = self.results().rev().take(COUNTED_NIGHTS).filter_map(|night| {
-            let scores = night.tournament.as_ref()?;
-            // The scores of a table that has just closed may lack its last rolls.
-            let has_ended_early = night.closed.is_some() && scores.has_ended && scores.played > 0;
-            (scores.is_over() || has_ended_early).then_some(scores)
-        });
-        for (age, scores) in finished.enumerate() {
-            for key in scores.leaders().into_iter().filter(is_member) {
-                if age == 0 {
-                    plan.holders.insert(key.clone());
-                }
-                *plan.wins.entry(key).or_default() += 1;
-            }
-        }
-        plan.rematch = self.tonight.rematch.iter().filter(|key| is_member(key)).cloned().collect();
-        plan
-    }
-
-    /// Returns the part of the plan that rules tonight's play.
-    fn terms(&self, scene: &Scene) -> NightPlan {
-        let mut plan = self.tonight.contest.plan();
-        let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
-        plan.first_round = Some(self.tonight.first_round);
-        plan.goal = if scene.table.is_some() { self.goal() } else { None };
-        plan.tournament = self.tournament().cloned();
-        plan.offline.clone_from(&scene.offline);
-        // Older clients know no tournament, but can be told that there are no re-buys.
-        let rebuys = if self.tournament().is_some() { Some(0) } else { self.settings.rebuys };
-        plan.rebuys = rebuys.map(|limit| RebuyLimit::new(limit, scene.buy_in, first_buy_in));
-        plan.hold = self.tonight.hold.clone();
-        plan.next_break =
-            if scene.table.is_some() { Some(self.tonight.next_break.clone()) } else { None };
-        plan.breaks_off = scene.breaks_off;
-        plan
     }
 }

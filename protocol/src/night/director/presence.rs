@@ -4,10 +4,10 @@
 //! offline.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
 use core::time::Duration;
 
 use super::{Director, Scene};
+use crate::identity::PeerId;
 use crate::night::HoldKind;
 use crate::time::Time;
 
@@ -19,33 +19,33 @@ const GRACE: Duration = Duration::from_secs(4);
 const RESTART_GRACE: Duration = Duration::from_secs(10);
 
 /// The keys that are linked to the host, each with the age of its heartbeat if it sends any.
-pub type Linked = BTreeMap<String, Option<Duration>>;
+pub(crate) type Linked = BTreeMap<PeerId, Option<Duration>>;
 
 /// The connections of a night's players, over time.
 #[derive(Clone, Debug)]
-pub struct Presence {
+pub(crate) struct Presence {
     /// The players who have been linked, each with the time from which a missing one is offline.
-    deadlines: BTreeMap<String, Option<Time>>,
+    deadlines: BTreeMap<PeerId, Option<Time>>,
     /// The seated players in the latest scene, and whether each was ready.
-    seats: BTreeMap<String, bool>,
+    seats: BTreeMap<PeerId, bool>,
     /// The members who have had a seat tonight. The chain shows that only once a bet is decided.
-    have_sat: BTreeSet<String>,
+    have_sat: BTreeSet<PeerId>,
     /// The start of the night in the latest scene.
     started_ms: Option<u64>,
     /// The players for whom the table rested before this start, until each is linked.
-    awaited: BTreeSet<String>,
+    awaited: BTreeSet<PeerId>,
 }
 
 impl Presence {
     /// Continues after a start of the host's program. A tournament that was resting goes on
     /// only once its players are back, and not merely because they have time to reconnect.
-    pub fn of(director: &Director, now: Time) -> Self {
+    pub(crate) fn of(director: &Director, now: Time) -> Self {
         let is_resting =
             director.tonight.hold.as_ref().is_some_and(|own| own.kind == HoldKind::Rest);
         let mut expected = director.pages.clone();
         match director.tournament() {
             Some(tournament) if is_resting && !tournament.has_ended => {
-                expected.extend(tournament.scores.keys().cloned());
+                expected.extend(tournament.scores.keys().copied());
                 Self { awaited: expected.clone(), ..Self::new(&expected, now) }
             }
             Some(_) | None => Self::new(&expected, now),
@@ -53,27 +53,27 @@ impl Presence {
     }
 
     /// Expects the `pages` that were seated before this start.
-    fn new(pages: &BTreeSet<String>, now: Time) -> Self {
-        let deadlines = pages.iter().map(|key| (key.clone(), Some(now + RESTART_GRACE))).collect();
+    fn new(pages: &BTreeSet<PeerId>, now: Time) -> Self {
+        let deadlines = pages.iter().map(|key| (*key, Some(now + RESTART_GRACE))).collect();
         let (seats, awaited) = Default::default();
         Self { deadlines, seats, have_sat: pages.clone(), started_ms: None, awaited }
     }
 
     /// Returns tonight's players who are offline.
-    pub fn update(&mut self, scene: &Scene, linked: &Linked, now: Time) -> BTreeSet<String> {
+    pub(crate) fn update(&mut self, scene: &Scene, linked: &Linked, now: Time) -> BTreeSet<PeerId> {
         let seats = scene.table.iter().flat_map(|table| &table.seats);
         let seats = seats.filter(|(_, seat)| !seat.is_leaving);
-        let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (key.clone(), seat.is_ready)).collect();
+        let seats: BTreeMap<_, _> = seats.map(|(key, seat)| (*key, seat.is_ready)).collect();
         if self.started_ms.replace(scene.started_ms).is_some_and(|last| last != scene.started_ms) {
             self.have_sat.clear();
         }
         self.have_sat.retain(|key| scene.members.contains_key(key));
-        self.have_sat.extend(seats.keys().cloned());
+        self.have_sat.extend(seats.keys().copied());
         let is_due = |deadline: &Option<Time>| deadline.is_some_and(|at| now >= at);
         // Whoever sits down or gets ready has a way to the table.
         self.deadlines.retain(|key, at| !is_due(at) || seats.get(key) <= self.seats.get(key));
         for key in linked.keys() {
-            self.deadlines.entry(key.clone()).or_default();
+            self.deadlines.entry(*key).or_default();
         }
         self.deadlines.retain(|key, _| {
             let takes_part = scene.members.get(key).is_some_and(|member| member.takes_part);
@@ -92,26 +92,26 @@ impl Presence {
         self.awaited.retain(|key| self.deadlines.get(key).is_some_and(Option::is_some));
         let offline =
             self.deadlines.iter().filter(|(key, at)| is_due(at) || self.awaited.contains(*key));
-        offline.map(|(key, _)| key.clone()).collect()
+        offline.map(|(key, _)| *key).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use alloc::borrow::ToOwned as _;
-
     use super::super::{Member, Seat, Table};
     use super::*;
 
+    const ANNA: PeerId = PeerId([1; 32]);
+
     fn scene(anna: Seat) -> Scene {
-        let seats = [("anna".to_owned(), anna)].into();
+        let seats = [(ANNA, anna)].into();
         Scene { table: Some(Table { seats, ..Table::default() }), ..Scene::default() }
     }
 
     /// Returns the first second in which Anna is offline, given her link in each second.
-    fn offline_at(pages: &[String], link: impl Fn(u64) -> Linked) -> Option<u64> {
+    fn offline_at(pages: &[PeerId], link: impl Fn(u64) -> Linked) -> Option<u64> {
         let start = Time::ZERO;
-        let mut presence = Presence::new(&pages.iter().cloned().collect(), start);
+        let mut presence = Presence::new(&pages.iter().copied().collect(), start);
         (0..60).find(|second| {
             let now = start + Duration::from_secs(*second);
             !presence.update(&scene(Seat::default()), &link(*second), now).is_empty()
@@ -119,14 +119,14 @@ mod tests {
     }
 
     fn link(is_open: bool, age: Option<u64>) -> Linked {
-        is_open.then(|| ("anna".to_owned(), age.map(Duration::from_secs))).into_iter().collect()
+        is_open.then(|| (ANNA, age.map(Duration::from_secs))).into_iter().collect()
     }
 
     #[test]
     fn closed_and_frozen_pages_are_offline_within_seconds() {
         assert_eq!(offline_at(&[], |second| link(second == 0, None)), Some(5));
         assert_eq!(offline_at(&[], |second| link(true, Some(second))), Some(7));
-        assert_eq!(offline_at(&["anna".into()], |_| link(false, None)), Some(10));
+        assert_eq!(offline_at(&[ANNA], |_| link(false, None)), Some(10));
     }
 
     #[test]
@@ -138,11 +138,11 @@ mod tests {
 
     #[test]
     fn member_whose_seat_is_freed_before_any_bet_stays_offline_for_the_night() {
-        let members = BTreeMap::from([("anna".to_owned(), Member::default())]);
+        let members = BTreeMap::from([(ANNA, Member::default())]);
         let seated = Scene { members: members.clone(), ..scene(Seat::default()) };
         let freed = Scene { members, ..Scene::default() };
         let next_night = Scene { started_ms: 1, ..freed.clone() };
-        let mut presence = Presence::new(&["anna".to_owned()].into(), Time::ZERO);
+        let mut presence = Presence::new(&[ANNA].into(), Time::ZERO);
         let now = Time::ZERO + RESTART_GRACE;
         presence.update(&seated, &Linked::new(), Time::ZERO);
         let counts = [seated, freed, next_night]
@@ -153,7 +153,7 @@ mod tests {
     #[test]
     fn player_who_acts_without_a_link_is_no_longer_offline() {
         let start = Time::ZERO;
-        let mut presence = Presence::new(&["anna".to_owned()].into(), start);
+        let mut presence = Presence::new(&[ANNA].into(), start);
         let counts =
             [(0, false), (20, false), (21, true), (60, false)].map(|(second, is_ready)| {
                 let scene = scene(Seat { is_ready, ..Seat::default() });

@@ -1,18 +1,19 @@
 //! The director's view of the game, and how it is read from the chain's state.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::{String, ToString as _};
 
 use crate::chain::State;
-use crate::craps;
+use crate::craps::{self, Bet};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
-/// The game after one block. The driver adds what the chain does not show.
+/// The game after one block. The [`NightHost`](crate::night::NightHost) adds what the chain does not show.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Scene {
-    /// The host's wall clock, from the driver.
+    /// The game's host.
+    pub host: PeerId,
+    /// The host's wall clock.
     pub now_ms: u64,
     /// The time of the block.
     pub block_ms: u64,
@@ -32,14 +33,18 @@ pub struct Scene {
     pub host_chips: u64,
     /// The game's table; `None` once it has closed.
     pub table: Option<Table>,
-    /// The game's members, by key.
-    pub members: BTreeMap<String, Member>,
-    /// The keys of the host's bots, from the driver.
-    pub bots: BTreeSet<String>,
-    /// Whether the host has turned breaks off, from the driver.
+    /// The rounds of the host's other open tables.
+    pub other_tables: BTreeMap<u32, u64>,
+    /// The game's members.
+    pub members: BTreeMap<PeerId, Member>,
+    /// The host's bots.
+    pub bots: BTreeSet<PeerId>,
+    /// Whether the host has turned breaks off.
     pub breaks_off: bool,
-    /// The players who have lost their connection to the host, from [`Presence`](super::Presence).
-    pub offline: BTreeSet<String>,
+    /// How far block time was ahead of the host's clock when the night started.
+    pub lead_ms: u64,
+    /// The players who have lost their connection to the host.
+    pub offline: BTreeSet<PeerId>,
 }
 
 /// The game's table in a [`Scene`].
@@ -63,9 +68,13 @@ pub struct Table {
     /// The house rules.
     pub rules: craps::Rules,
     /// The keys that may not sit down.
-    pub removed: BTreeSet<String>,
-    /// The seats, by key.
-    pub seats: BTreeMap<String, Seat>,
+    pub removed: BTreeSet<PeerId>,
+    /// The keys that may not chat.
+    pub muted: BTreeSet<PeerId>,
+    /// The player who has the dice.
+    pub shooter: Option<PeerId>,
+    /// The seats.
+    pub seats: BTreeMap<PeerId, Seat>,
 }
 
 /// A seat at the [`Table`].
@@ -82,7 +91,9 @@ pub struct Seat {
     pub has_bets: bool,
     /// The stake on the pass line, minus that on don't pass.
     pub line: i64,
-    /// Whether the player's link to the host is a page's, from the driver; `None` without a link.
+    /// Whether the player has either of those bets.
+    pub has_line: bool,
+    /// Whether the player's link to the host is a page's; `None` without a link.
     pub is_page: Option<bool>,
 }
 
@@ -104,7 +115,9 @@ pub struct Member {
     pub chips: u64,
     /// The net winnings.
     pub net: i128,
-    /// The chips from outside the game, once the driver knows them.
+    /// Whether the net winnings of all nights are other than zero.
+    pub has_season_net: bool,
+    /// The chips from outside the game, once they are known.
     pub received: Option<u64>,
 }
 
@@ -129,14 +142,18 @@ impl Scene {
                 is_player: *key != host && !member.is_guest && !is_removed,
                 chips: balance(key).saturating_add(stakes.get(key).copied().unwrap_or(0)),
                 net: member.net.tonight,
+                has_season_net: member.net.overall != 0,
                 received: None,
             };
-            (key.to_string(), member)
+            (*key, member)
         });
         let open_link = game.invitation.as_ref().filter(|link| {
             !link.is_revoked && time < link.terms.expires && link.taken < link.terms.places
         });
+        let others = state.tables().filter(|(id, entry)| entry.owner == host && *id != game.table);
         Some(Self {
+            host,
+            other_tables: others.map(|(id, entry)| (id.0, entry.table.round().0)).collect(),
             block_ms: time.as_millis(),
             night: game.night,
             table_id: game.table.0,
@@ -156,8 +173,16 @@ impl Scene {
         self.buy_in.max(self.link_buy_in)
     }
 
+    /// Returns the round of one of the host's tables, unless it has closed.
+    pub(in crate::night) fn round_of(&self, table: u32) -> Option<u64> {
+        if table == self.table_id {
+            return Some(self.table.as_ref()?.round);
+        }
+        self.other_tables.get(&table).copied()
+    }
+
     /// Anybody can sit down, but only invited members compete. A removal may be brief.
-    pub(super) fn may_compete(&self, key: &str) -> bool {
+    pub(super) fn may_compete(&self, key: &PeerId) -> bool {
         let is_removed = self.table.as_ref().is_some_and(|table| table.removed.contains(key));
         self.members.get(key).is_some_and(|member| member.is_player || is_removed)
     }
@@ -165,23 +190,31 @@ impl Scene {
 
 impl Table {
     /// Returns the seat of a player who has not left.
-    pub fn seated(&self, player: &str) -> Option<&Seat> {
+    pub fn seated(&self, player: &PeerId) -> Option<&Seat> {
         self.seats.get(player).filter(|seat| !seat.is_leaving)
+    }
+
+    /// Whether a player has a line bet that awaits its come-out roll, which a removal would return.
+    pub(in crate::night) fn holds_stake(&self, player: &PeerId) -> bool {
+        !self.has_point && self.seated(player).is_some_and(|seat| seat.has_line)
     }
 
     pub(in crate::night) fn of(table: &craps::Table) -> Self {
         let bettors: BTreeSet<_> = table.bets().map(|(player, ..)| player).collect();
+        let lines = table.bets().filter(|(_, bet, _)| matches!(bet, Bet::Pass | Bet::DontPass));
+        let lines: BTreeSet<_> = lines.map(|(player, ..)| player).collect();
         let seats = table.seats().iter().map(|seat| {
             let key = PeerId(seat.player.0);
             let seat = Seat {
                 line: crate::night::line_of(table, seat.player),
+                has_line: lines.contains(&seat.player),
                 is_leaving: seat.leaving,
                 is_ready: seat.ready,
                 is_away: table.is_away(seat.player),
                 has_bets: bettors.contains(&seat.player),
                 is_page: None,
             };
-            (key.to_string(), seat)
+            (key, seat)
         });
         let betting_ends_ms = match table.phase() {
             craps::Phase::Betting { opened } if !bettors.is_empty() => {
@@ -198,7 +231,9 @@ impl Table {
             is_closing: table.is_closing(),
             is_rolling: matches!(table.phase(), craps::Phase::Rolling { .. }),
             rules: table.rules().clone(),
-            removed: table.removed().iter().map(|player| PeerId(player.0).to_string()).collect(),
+            removed: table.removed().iter().map(|player| PeerId(player.0)).collect(),
+            muted: table.muted().iter().map(|player| PeerId(player.0)).collect(),
+            shooter: table.shooter().map(|player| PeerId(player.0)),
             seats: seats.collect(),
         }
     }

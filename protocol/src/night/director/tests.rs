@@ -3,16 +3,33 @@
 mod contest;
 mod tournament;
 
-use alloc::borrow::ToOwned as _;
-use alloc::string::ToString as _;
+use alloc::format;
+use alloc::string::{String, ToString as _};
 
 use proptest::prelude::*;
 
 use super::*;
+use crate::craps::Rules;
+use crate::night::fair_rules;
 
 const FIRST_ROUND: u64 = 7;
 const PLAYERS: [&str; 3] = ["anna", "ben", "cleo"];
 const NOTHING: [Action; 0] = [];
+
+/// Returns a key that starts with the name.
+fn id(name: &str) -> PeerId {
+    PeerId(core::array::from_fn(|index| name.as_bytes().get(index).copied().unwrap_or(0)))
+}
+
+fn names(keys: impl IntoIterator<Item = PeerId>) -> Vec<String> {
+    let name = |key: PeerId| String::from_utf8_lossy(&key.0).replace('\0', "");
+    keys.into_iter().map(name).collect()
+}
+
+/// Returns a table for a tournament, before its first roll.
+fn fair_table() -> Table {
+    Table { round: 1, rules: fair_rules(Rules::default(), 500), ..Table::default() }
+}
 
 /// A night at which [`PLAYERS`] sit on pages, each with one buy-in of 500.
 struct Night {
@@ -27,16 +44,20 @@ impl Night {
     fn new(options: Settings) -> Self {
         let seat = Seat { is_page: Some(true), ..Seat::default() };
         let member = Member { takes_part: true, bought_in: 500, ..Member::default() };
-        let seats = PLAYERS.map(|name| (name.to_owned(), seat)).into();
+        let seats = PLAYERS.map(|name| (id(name), seat)).into();
+        let table = match options.tournament {
+            Some(_) => fair_table(),
+            None => Table { round: FIRST_ROUND, ..Table::default() },
+        };
         let scene = Scene {
             now_ms: 1_000,
             started_ms: 1_000,
             buy_in: 500,
             link_buy_in: 500,
             host_chips: 10_000,
-            table: Some(Table { round: FIRST_ROUND, seats, ..Table::default() }),
-            members: PLAYERS.map(|name| (name.to_owned(), member)).into(),
-            bots: ["bot".to_owned()].into(),
+            table: Some(Table { seats, ..table }),
+            members: PLAYERS.map(|name| (id(name), member)).into(),
+            bots: [id("bot")].into(),
             ..Scene::default()
         };
         let mut night = Self { director: Director::default(), options, scene, is_mid_hand: false };
@@ -77,17 +98,22 @@ impl Night {
         self.send(Input::Tick)
     }
 
+    fn note_host_pause(&mut self) -> Vec<Action> {
+        self.director.note_host_pause(self.scene.now_ms);
+        self.tick()
+    }
+
     fn wait(&mut self, ms: u64) -> Vec<Action> {
         self.scene.now_ms += ms;
         self.tick()
     }
 
     fn ask_for_break(&mut self, player: &str) -> Vec<Action> {
-        self.send(Input::BreakRequested(player.into()))
+        self.send(Input::BreakRequested(id(player)))
     }
 
     fn say_back(&mut self, player: &str) -> Vec<Action> {
-        self.send(Input::PlayRequested(player.into()))
+        self.send(Input::PlayRequested(id(player)))
     }
 
     fn execute(&mut self, action: &Action) {
@@ -97,6 +123,10 @@ impl Night {
             Action::CancelLastHand => self.table().is_last_hand = false,
             Action::Close => self.scene.table = None,
             Action::Unseat(player) => self.table().seats.retain(|key, _| key != player),
+            Action::Ban(player) => {
+                self.table().seats.remove(player);
+                self.table().removed.insert(*player);
+            }
             Action::Readmit(player) => self.table().removed.retain(|key| key != player),
             Action::RequireApproval(is_needed) => self.scene.link_needs_approval = Some(*is_needed),
             Action::Pause => self.table().is_paused = true,
@@ -107,9 +137,11 @@ impl Night {
                 self.scene.block_ms = block_ms;
                 self.table().betting_ends_ms = Some(block_ms + self.table().rules.window_ms);
             }
-            Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,
+            Action::DeclineRebuy(player) => {
+                self.scene.members.get_mut(player).unwrap().wants_rebuy = false
+            }
             Action::TopUp { player, amount } => {
-                let member = self.member(player);
+                let member = self.scene.members.get_mut(player).unwrap();
                 member.bought_in += amount;
                 member.chips += amount;
             }
@@ -133,11 +165,11 @@ impl Night {
     }
 
     fn seat(&mut self, player: &str) -> &mut Seat {
-        self.table().seats.entry(player.into()).or_default()
+        self.table().seats.entry(id(player)).or_default()
     }
 
     fn member(&mut self, player: &str) -> &mut Member {
-        self.scene.members.entry(player.into()).or_default()
+        self.scene.members.entry(id(player)).or_default()
     }
 
     fn hold(&self) -> Option<HoldKind> {
@@ -230,8 +262,8 @@ fn rebuy_is_declined_only_beyond_the_limit() {
     for (player, bought_in) in [("anna", 0), ("ben", 500), ("cleo", 1_000)] {
         *night.member(player) = Member { bought_in, wants_rebuy: true, ..Member::default() };
     }
-    assert_eq!(night.tick(), [Action::DeclineRebuy("cleo".into())]);
-    assert_eq!(night.send(Input::RebuysChosen(Some(0))), [Action::DeclineRebuy("ben".into())]);
+    assert_eq!(night.tick(), [Action::DeclineRebuy(id("cleo"))]);
+    assert_eq!(night.send(Input::RebuysChosen(Some(0))), [Action::DeclineRebuy(id("ben"))]);
 }
 
 #[test]
@@ -256,7 +288,7 @@ fn break_is_limited_per_roll_per_player_and_in_length() {
 fn pause_of_the_host_outlasts_a_break() {
     let mut night = Night::new(Settings::default());
     night.ask_for_break("anna");
-    night.send(Input::HostPaused);
+    night.note_host_pause();
     assert_eq!((night.say_back("anna"), night.wait(BREAK_MS)), (vec![], vec![]));
 }
 
@@ -321,8 +353,8 @@ fn closed_night_keeps_its_players_and_the_next_one_counts_from_its_own_start() {
     night.member("anna").has_bet = false;
     night.roll(true);
     let closed = night.director.tonight.results.clone();
-    assert_eq!(closed.bettors, ["anna".to_owned()].into());
-    assert_eq!(closed.closed, Some(PLAYERS.map(|name| (name.to_owned(), 500)).into()));
+    assert_eq!(closed.bettors, [id("anna")].into());
+    assert_eq!(closed.closed, Some(PLAYERS.map(|name| (id(name), 500)).into()));
     *night.member("late") = Member { takes_part: true, bought_in: 500, ..Member::default() };
     night.member("ben").bought_in = 1_000;
     night.tick();
@@ -355,17 +387,14 @@ fn recovered_results_close_an_earlier_night_but_not_an_open_table() {
 fn turning_breaks_off_ends_and_refuses_breaks_but_not_rests() {
     let mut night = Night::new(Settings::default());
     assert_eq!(night.ask_for_break("anna"), [Action::Pause]);
-    assert_eq!(night.director.breaks_notice(&night.scene), None);
     night.scene.breaks_off = true;
     night.restart();
     assert_eq!(night.tick(), [Action::Resume]);
     night.roll(false);
     assert_eq!(night.ask_for_break("ben"), NOTHING);
-    assert_eq!(night.director.breaks_notice(&night.scene), Some(BREAKS_OFF));
 
     night.scene.breaks_off = false;
     night.restart();
-    assert_eq!(night.director.breaks_notice(&night.scene), Some(BREAKS_ON));
     assert_eq!(night.ask_for_break("ben"), [Action::Pause]);
 
     let mut night = Night::resting();
@@ -374,7 +403,7 @@ fn turning_breaks_off_ends_and_refuses_breaks_but_not_rests() {
 }
 
 #[test]
-fn stored_format_stays_readable() {
+fn state_stored_by_0_5_0_stays_readable() {
     const GOLDEN: &str = concat!(
         r#"{"options":{"rolls":20,"rebuys":null,"bots":0},"#,
         r#""settings":{"rolls":20,"rebuys":null,"bots":0},"#,
@@ -386,8 +415,13 @@ fn stored_format_stays_readable() {
     );
     let mut night = Night::with_goal(20);
     night.ask_for_break("ben");
-    assert_eq!(serde_json::to_string(&night.director).unwrap(), GOLDEN);
-    assert_eq!(serde_json::from_str::<Director>(GOLDEN).unwrap(), night.director);
+    let with_key =
+        |json: String, name| json.replace(&format!("\"{name}\""), &format!("\"{}\"", id(name)));
+    let json = ["anna", "ben", "cleo", "bot"].into_iter().fold(GOLDEN.into(), with_key);
+    // That release kept no record of an ordinary night.
+    night.director.tonight.recording = None;
+    night.director.tonight.colours.clear();
+    assert_eq!(serde_json::from_str::<Director>(&json).unwrap(), night.director);
 }
 
 #[derive(Clone, Debug)]
@@ -451,13 +485,13 @@ proptest! {
                 }
                 Event::ProgramSits(sits) => {
                     night.seat("program").is_page = Some(false);
-                    night.table().seats.retain(|key, _| sits || key != "program");
+                    night.table().seats.retain(|key, _| sits || *key != id("program"));
                     night.tick()
                 }
                 Event::HostPauses(pauses) => {
                     is_paused_by_host = pauses;
                     night.table().is_paused = pauses;
-                    night.send(if pauses { Input::HostPaused } else { Input::Tick })
+                    if pauses { night.note_host_pause() } else { night.tick() }
                 }
                 Event::Restart => {
                     night.restart();
@@ -477,7 +511,7 @@ proptest! {
                 Some(HoldKind::Break) => prop_assert!(held_ms < BREAK_MS),
                 Some(HoldKind::Rest) => {
                     let seats = &night.table().seats;
-                    prop_assert!(held_ms < REST_MS && !seats.contains_key("program"));
+                    prop_assert!(held_ms < REST_MS && !seats.contains_key(&id("program")));
                     prop_assert!(seats.values().all(|seat| seat.is_away || !seat.has_bets));
                 }
                 None => {}

@@ -1,54 +1,14 @@
-//! The decisions that keep a tournament going: the seats of players who are offline, the stakes of
-//! those who are broke, and the close. Like the director's others, they follow from the [`Scene`].
+//! The decisions that keep a tournament going: its rests, the approval of new players, and the stakes
+//! of those who are broke. Like the director's others, they follow from the [`Scene`].
 
 use alloc::collections::BTreeSet;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Scene, Table};
+use crate::identity::PeerId;
 use crate::night::Tournament;
-
-/// The players whose seats are being freed. That takes a removal and a readmission, and a crash
-/// between the two must not bar anybody.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Unseating(BTreeSet<String>);
-
-impl Unseating {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn contains(&self, key: &str) -> bool {
-        self.0.contains(key)
-    }
-
-    /// Frees the seats of the players who are offline, unless the table `keeps_seats`.
-    pub(super) fn follow(
-        &mut self,
-        tournament: &mut Tournament,
-        scene: &Scene,
-        table: &Table,
-        keeps_seats: bool,
-    ) -> Vec<Action> {
-        self.0.retain(|key| table.removed.contains(key));
-        let mut actions: Vec<_> = self.0.iter().cloned().map(Action::Readmit).collect();
-        if !table.is_paused && !table.is_rolling && !keeps_seats {
-            // A restore can set the table back to before the first roll.
-            let is_scored = !table.has_point && tournament.next_roll <= Some(table.round);
-            for key in people(scene, table).filter(|key| scene.offline.contains(*key)) {
-                // Strangers must not be able to fill the record.
-                if is_scored && scene.may_compete(key) {
-                    tournament.free_seat(table.round, key, table.seats[key].line);
-                }
-                self.0.insert(key.clone());
-                actions.push(Action::Unseat(key.clone()));
-            }
-        }
-        actions
-    }
-}
 
 /// The approval of new players that the fair terms need between the start and the close.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,7 +66,10 @@ pub(super) fn needs_rest(tournament: &Tournament, scene: &Scene, table: &Table) 
 /// Whether over half of the people who compete are offline.
 pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
     let entered = tournament.scores.keys().filter(|key| !scene.bots.contains(*key));
-    let mut entrants = BTreeSet::from_iter(entered.chain(people(scene, table)));
+    // Somebody who has left before the start does not compete.
+    let seated = people(scene, table)
+        .filter(|key| !(scene.offline.contains(*key) && tournament.is_excluded(key)));
+    let mut entrants = BTreeSet::from_iter(entered.chain(seated));
     // Strangers must not be able to stop the table, or to keep it going.
     entrants.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
     let offline = entrants.iter().filter(|key| scene.offline.contains(**key)).count();
@@ -135,12 +98,12 @@ pub(super) fn stakes(tournament: &Tournament, scene: &Scene, table: &Table) -> V
         if !is_due {
             return None;
         }
-        Some(Action::TopUp { player: key.clone(), amount })
+        Some(Action::TopUp { player: *key, amount })
     });
     payments.collect()
 }
 
-fn people<'a>(scene: &'a Scene, table: &'a Table) -> impl Iterator<Item = &'a String> {
+pub(super) fn people<'a>(scene: &'a Scene, table: &'a Table) -> impl Iterator<Item = &'a PeerId> {
     let keys = table.seats.keys().filter(|key| table.seated(key).is_some());
     keys.filter(|key| !scene.bots.contains(*key))
 }

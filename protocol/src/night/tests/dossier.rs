@@ -78,7 +78,7 @@ fn largest_dossier_is_within_the_limit() {
 
 #[test]
 fn record_encoding_is_unchanged() {
-    let (anna, ben) = (key(ANNA), key(BEN));
+    let (anna, ben) = (peer(ANNA).to_string(), peer(BEN).to_string());
     let fields = [
         "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c", // The host.
         "e807 01 01 09",          // The start, number, table and revision.

@@ -8,8 +8,8 @@ use crate::rng::Rng;
 
 const ALL: [u8; 3] = [ANNA, BEN, CLEO];
 
-fn freed_seat() -> Claim {
-    Claim::FreedSeat { roll: 2, player: key(ANNA), line: 10 }
+fn stranger() -> Claim {
+    Claim::Excluded { roll: 3, player: peer(STRANGER) }
 }
 
 impl World {
@@ -41,7 +41,7 @@ impl World {
                 self.bet(player, bet, 10);
             }
         }
-        // A seat is freed with its bet up.
+        // A player goes offline with a bet up.
         if self.rng.below(3) == 0 {
             let player = self.pick(&[ANNA, BEN, STRANGER]);
             self.set_offline(&[player]);
@@ -139,26 +139,22 @@ fn many_random_crashes_and_restores_end_in_checked_scores() {
 }
 
 #[test]
-fn guest_computes_the_scores_with_a_freed_seat_and_without_a_stranger() {
-    let mut world = World::with_freed_seat();
-    world.play(&[ANNA, BEN, STRANGER]);
+fn guest_computes_the_scores_with_an_absent_players_stake_and_without_a_stranger() {
+    let mut world = World::under_way();
     world.finish();
-    assert_eq!(
-        world.assert_final(),
-        [freed_seat(), Claim::Excluded { roll: 4, player: key(STRANGER) }]
-    );
+    assert_eq!(world.assert_final(), [stranger()]);
     let standings = world.report().tournament.standings();
     let rows = Vec::from_iter(standings.iter().map(|row| (row.result.score, row.place)));
     // A roll-off has ordered Anna and Ben.
-    assert_eq!(rows, [(670, Some(1)), (670, Some(2)), (570, Some(3))]);
-    assert_eq!(standings[2].key, key(CLEO));
+    assert_eq!(rows, [(670, Some(1)), (670, Some(2)), (620, Some(3))]);
+    assert_eq!(standings[2].key, peer(CLEO));
 }
 
 #[test]
-fn guest_returns_a_freed_seat_to_a_host_with_the_first_backup_or_none() {
+fn guest_returns_the_record_to_a_host_with_the_first_backup_or_none() {
     for nights in [World::in_lobby().backup().nights, "{}".into()] {
         for is_closed in [false, true] {
-            let mut world = World::with_freed_seat();
+            let mut world = World::under_way();
             if is_closed {
                 world.finish();
             }
@@ -166,71 +162,45 @@ fn guest_returns_a_freed_seat_to_a_host_with_the_first_backup_or_none() {
             world.restore(&nights);
             assert_eq!(world.director.tournament().unwrap().standings(), before);
             world.finish();
-            assert_eq!(world.assert_final()[0], freed_seat());
+            assert_eq!(world.assert_final()[0], stranger());
         }
     }
 }
 
 #[test]
-fn tournament_that_was_started_again_does_not_replace_the_first() {
-    let mut world = World::with_freed_seat();
-    let first = world.backup().nights;
+fn host_without_its_state_or_a_record_still_counts_every_roll() {
+    let mut world = World::under_way();
+    let before = world.director.tournament().unwrap().standings();
     world.is_linked = false;
-    world.restore("{}");
+    assert_eq!(world.restore("{}"), [Action::Pause]);
     world.send(Input::StartChosen);
-    world.play(&ALL);
-    world.play(&ALL);
-    let again = dossier(world.signed.last().unwrap().clone());
-    assert_eq!(again.latest().terms.first_roll, 4);
-    world.restore(&first);
-    world.receive(&again);
+    assert_eq!(world.director.tournament().unwrap().standings(), before);
     world.is_linked = true;
     world.finish();
-    assert_eq!(world.assert_final()[0], freed_seat());
+    assert_eq!(world.assert_final()[0], stranger());
+}
+
+#[test]
+fn strangers_cannot_fill_the_record() {
+    let mut world = World::started();
+    for stranger in 1..=5 {
+        world.play(&[ANNA, stranger]);
+    }
+    let listed = Ruling { roll: 1, kind: RulingKind::Included(peer(ANNA)) };
+    assert_eq!(world.dossier().latest().rulings.to_vec(), [listed]);
 }
 
 #[test]
 fn rulings_come_back_with_the_blocks_that_a_restore_had_undone() {
     let first = World::started().backup();
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
     let friends = core::mem::replace(&mut world.chain, first.chain);
     world.restart();
     assert_eq!(world.director.tournament().unwrap().played, 0);
     world.chain = friends;
     world.tick();
     world.finish();
-    assert_eq!(world.assert_final(), [freed_seat()]);
-}
-
-#[test]
-fn restore_drops_a_seat_that_was_freed_while_the_scores_lagged() {
-    let mut world = World::started();
-    let first = world.chain.clone();
-    world.is_busy = true;
-    world.play(&ALL);
-    world.bet(ANNA, Bet::Pass, 10);
-    world.set_offline(&[ANNA]);
-    (world.chain, world.is_busy, world.is_linked) = (first, false, false);
-    world.restart();
-    assert_eq!(world.signed.last().unwrap().rulings.to_vec(), []);
-    world.is_linked = true;
-    world.tick();
-    assert_eq!(world.dossier().latest().rulings.to_vec(), []);
-}
-
-#[test]
-fn restore_to_before_a_player_joined_drops_the_freed_seat() {
-    let mut world = World::started();
-    let mut first = world.chain.clone();
-    first.members.remove(&ANNA);
-    world.bet(BEN, Bet::Pass, 10);
-    world.bet(ANNA, Bet::Pass, 10);
-    assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(key(ANNA))]);
-    world.chain = first;
-    world.restart();
-    world.play(&[BEN, CLEO]);
-    assert_eq!(world.dossier().latest().rulings.to_vec(), []);
-    assert_eq!(world.report().check.alarms, []);
+    assert_eq!(world.assert_final(), [stranger()]);
 }
 
 #[test]
@@ -264,31 +234,33 @@ fn scores_from_undone_rolls_give_way_to_the_record_of_this_chain() {
 
 #[test]
 fn host_without_the_blocks_keeps_the_result_that_it_has_signed() {
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
     let older = world.backup().nights;
     world.finish();
     let result = world.report().tournament.standings();
     world.lacks_blocks = true;
     for nights in ["{}", &World::in_lobby().backup().nights, &older] {
         world.restore(nights);
-        assert_eq!(world.assert_final()[0], freed_seat());
+        assert_eq!(world.assert_final()[0], stranger());
         assert_eq!(world.report().tournament.standings(), result);
     }
 }
 
 #[test]
-fn roll_that_the_host_lacks_is_a_claim() {
+fn roll_that_the_host_lacks_is_not_dropped() {
     let mut world = World::started();
     world.lacks_blocks = true;
     world.play(&[ANNA]);
+    assert_eq!(world.director.tournament().unwrap().next_roll, Some(1));
     world.lacks_blocks = false;
     world.finish();
-    assert_eq!(world.assert_final(), [Claim::LostRoll { roll: 1 }]);
+    assert_eq!(world.assert_final(), []);
+    assert_eq!(world.report().tournament.scores[&peer(ANNA)].missed, 0);
 }
 
 #[test]
 fn last_rolls_count_although_the_next_night_began_before_they_were_scored() {
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
     let night = world.night();
     world.is_busy = true;
     (0..3).for_each(|_| drop(world.play(&[CLEO])));
@@ -297,39 +269,37 @@ fn last_rolls_count_although_the_next_night_began_before_they_were_scored() {
     world.is_busy = false;
     world.restart();
     let Report { tournament, check, .. } = world.report_of(night).unwrap();
-    assert_eq!((check.is_final, check.claims, tournament.played), (true, vec![freed_seat()], 6));
+    assert_eq!((check.is_final, check.claims, tournament.played), (true, vec![stranger()], 6));
     assert_eq!(world.director.results().next().unwrap().tournament, Some(tournament));
 }
 
 #[test]
-fn next_night_at_the_same_table_ends_the_tournament() {
-    let mut world = World::with_freed_seat();
+fn next_night_at_the_same_table_drops_no_roll_of_the_tournament() {
+    let mut world = World::under_way();
     let night = world.night();
     world.begin_night(true);
-    world.tick();
-    world.finish();
+    world.chain.is_paused = false;
+    (0..4).for_each(|_| drop(world.play(&ALL)));
     let check = world.report_of(night).unwrap().check;
-    assert_eq!((check.is_final, check.rolls), (true, 3));
-    assert_eq!(check.claims, [freed_seat(), Claim::EarlyEnd { played: 3 }]);
-    assert_eq!(world.assert_final(), [Claim::LateStart { roll: 4 }]);
-}
-
-#[test]
-fn new_terms_after_the_start_are_shown_and_a_cancelled_tournament_is_not() {
-    let mut world = World::started();
-    world.send(Input::TournamentChosen(Some(1)));
-    world.finish();
-    let change = change(ChangeKind::Terms, 1, None);
-    assert_eq!(world.assert_final(), [Claim::Changed { change }]);
-    let mut world = World::started();
-    world.send(Input::TournamentChosen(None));
-    world.play(&ALL);
+    assert_eq!((check.is_final, check.rolls, check.claims), (true, 6, vec![stranger()]));
     assert_eq!(world.report_of(world.night()), None);
 }
 
 #[test]
+fn new_terms_are_shown_unless_they_are_chosen_in_the_lobby() {
+    let change = change(ChangeKind::Terms, 1, None);
+    for (mut world, claims) in
+        [(World::started(), vec![Claim::Changed { change }]), (World::in_lobby(), vec![])]
+    {
+        world.send(Input::TournamentChosen(Some(1)));
+        world.finish();
+        assert_eq!(world.assert_final(), claims);
+    }
+}
+
+#[test]
 fn recovered_night_is_not_signed_with_the_recording_of_another() {
-    let mut lost = World::with_freed_seat();
+    let mut lost = World::under_way();
     lost.finish();
     let first = lost.backup();
     lost.begin_night(false);
@@ -348,7 +318,10 @@ fn recovered_night_is_not_signed_with_the_recording_of_another() {
 
 #[test]
 fn recovered_rulings_of_the_same_rolls_replace_those_of_a_closed_night() {
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
+    world.chain.members.remove(&CLEO);
+    world.tick();
+    world.chain.members.insert(CLEO);
     world.finish();
     let lost = world.director.clone();
     world.is_linked = false;
@@ -358,12 +331,12 @@ fn recovered_rulings_of_the_same_rolls_replace_those_of_a_closed_night() {
     world.restart();
     assert_eq!(world.director.tournament(), lost.tournament());
     let [.., wrong, right] = &world.signed[..] else { panic!("too few records") };
-    assert_eq!((right.rulings.len(), right.conflict_with(wrong)), (1, None));
+    assert_eq!((right.rulings.len(), right.conflict_with(wrong)), (5, None));
 }
 
 #[test]
 fn more_restarts_than_a_record_lists_accuse_nobody() {
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
     let undone = world.dossier().latest().clone();
     world.is_linked = false;
     world.chain = World::started().chain;
@@ -390,7 +363,7 @@ fn results_of_over_a_hundred_nights_are_kept() {
 
 /// Returns the file `nights` of release 0.7.0 after one come-out, which Ben has skipped.
 fn released_nights(closed: &str) -> String {
-    let (anna, ben) = (key(ANNA), key(BEN));
+    let (anna, ben) = (peer(ANNA), peer(BEN));
     let settings = r#"{"rolls":null,"rebuys":null,"bots":0,"tournament":2}"#;
     format!(
         r#"{{"options":{settings},"settings":{settings},"tonight":{{"results":{{"started_ms":1000,
@@ -421,13 +394,15 @@ fn released_night_keeps_its_places_and_a_running_one_goes_on() {
         world.restart();
         let first = world.director.results().next().unwrap();
         assert_eq!(places(first.tournament.as_ref().unwrap()), expected);
-        assert_eq!(world.signed, []);
+        let is_signed =
+            world.signed.iter().any(|record| record.night.started.0 == 1_000 && record.has_rolls());
+        assert_eq!(is_signed, closed == "null");
     }
 }
 
 #[test]
 fn ban_in_a_restored_file_outlasts_an_end_that_was_signed_without_it() {
-    let mut world = World::with_freed_seat();
+    let mut world = World::under_way();
     world.is_linked = false;
     world.chain.banned.insert(ANNA);
     world.tick();
@@ -440,5 +415,5 @@ fn ban_in_a_restored_file_outlasts_an_end_that_was_signed_without_it() {
     assert_eq!(world.report().tournament.banned, [].into());
     world.restore(&complete.nights);
     world.assert_final();
-    assert_eq!(world.report().tournament.banned, [key(ANNA)].into());
+    assert_eq!(world.report().tournament.banned, [peer(ANNA)].into());
 }

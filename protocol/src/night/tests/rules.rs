@@ -8,7 +8,7 @@ const IMPOSE: Action = Action::RequireApproval(true);
 const LIFT: Action = Action::RequireApproval(false);
 
 /// Returns the places on the guest's screen, which must be those on the host's.
-fn places(world: &World) -> Vec<(String, Option<u64>)> {
+fn places(world: &World) -> Vec<(PeerId, Option<u64>)> {
     let standings = world.report().tournament.standings();
     assert_eq!(standings, world.director.tournament().unwrap().standings());
     standings.into_iter().map(|row| (row.key, row.place)).collect()
@@ -29,9 +29,9 @@ fn early_end_does_not_crown_a_sleeper() {
         world.bet(ANNA, Bet::DontPass, 50);
         world.play(&[]);
     }
-    assert_eq!(places(&world), [(key(BEN), Some(1)), (key(ANNA), Some(2))]);
+    assert_eq!(places(&world), [(peer(BEN), Some(1)), (peer(ANNA), Some(2))]);
     world.close();
-    assert_eq!(places(&world), [(key(ANNA), Some(1)), (key(BEN), None)]);
+    assert_eq!(places(&world), [(peer(ANNA), Some(1)), (peer(BEN), None)]);
     assert_eq!(world.report().check.claims, [Claim::EarlyEnd { played: 2 }]);
 }
 
@@ -46,7 +46,7 @@ fn banned_leader_has_no_place_also_after_the_close_and_a_restore() {
     world.close();
     for nights in [&world.backup().nights, &before, "{}"] {
         world.restore(nights);
-        assert_eq!(places(&world), [(key(BEN), Some(1)), (key(ANNA), None)]);
+        assert_eq!(places(&world), [(peer(BEN), Some(1)), (peer(ANNA), None)]);
     }
 }
 
@@ -54,9 +54,10 @@ fn banned_leader_has_no_place_also_after_the_close_and_a_restore() {
 fn seat_of_a_stranger_is_freed_without_a_ruling() {
     let mut world = World::started();
     world.play(&ALL);
-    world.bet(STRANGER, Bet::Pass, 10);
-    assert_eq!(world.set_offline(&[STRANGER]), [Action::Unseat(key(STRANGER))]);
-    assert_eq!(world.dossier().latest().rulings.to_vec(), []);
+    let rulings = world.dossier().latest().rulings.clone();
+    world.bet(STRANGER, Bet::Field, 10);
+    assert_eq!(world.set_offline(&[STRANGER]), [Action::Unseat(peer(STRANGER))]);
+    assert_eq!(world.dossier().latest().rulings, rulings);
 }
 
 #[test]
@@ -75,12 +76,12 @@ fn host_who_ends_a_rest_is_told_that_most_players_are_offline() {
 fn tournament_rests_while_most_entrants_are_offline() {
     let mut world = fair();
     world.play(&ALL);
-    assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(key(ANNA))]);
+    assert_eq!(world.set_offline(&[ANNA]), [Action::Unseat(peer(ANNA))]);
     world.bet(STRANGER, Bet::Pass, 10);
     assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
-    assert_eq!(world.send(Input::PlayRequested(key(CLEO))), NOTHING);
+    assert_eq!(world.send(Input::PlayRequested(peer(CLEO))), NOTHING);
     assert_eq!(world.restart(), NOTHING);
-    assert_eq!(world.set_offline(&[BEN]), [Action::Resume, Action::Unseat(key(BEN))]);
+    assert_eq!(world.set_offline(&[BEN]), [Action::Resume, Action::Unseat(peer(BEN))]);
 }
 
 #[test]
@@ -89,7 +90,7 @@ fn host_can_end_a_rest_which_frees_the_seats() {
     world.play(&ALL);
     assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
     world.chain.is_paused = false;
-    assert_eq!(world.tick(), [ANNA, BEN].map(|player| Action::Unseat(key(player))));
+    assert_eq!(world.tick(), [ANNA, BEN].map(|player| Action::Unseat(peer(player))));
     assert_eq!(world.play(&[CLEO]), NOTHING);
     world.set_offline(&[]);
     assert_eq!(world.set_offline(&[ANNA, BEN]), [Action::Pause]);
@@ -108,9 +109,9 @@ fn rest_whose_pause_was_lost_in_a_crash_begins_again() {
 fn end_of_a_break_gives_the_remaining_guest_no_roll() {
     let mut world = fair();
     world.play(&ALL);
-    assert_eq!(world.send(Input::BreakRequested(key(CLEO))), [Action::Pause]);
+    assert_eq!(world.send(Input::BreakRequested(peer(CLEO))), [Action::Pause]);
     world.set_offline(&[ANNA, BEN]);
-    assert_eq!(world.send(Input::PlayRequested(key(CLEO))), NOTHING);
+    assert_eq!(world.send(Input::PlayRequested(peer(CLEO))), NOTHING);
     assert_eq!(world.set_offline(&[]), [Action::Resume]);
 }
 
@@ -168,6 +169,7 @@ fn tournament_stored_by_0_8_0_keeps_its_terms_and_scores_and_its_rematch_is_fair
         let mut stored: serde_json::Value = serde_json::from_str(&world.backup().nights).unwrap();
         let tournament = &mut stored["tonight"]["results"]["tournament"];
         tournament.as_object_mut().unwrap().remove("is_fair");
+        tournament.as_object_mut().unwrap().remove("has_entry_list");
         tournament["stakes"] = serde_json::json!([25, 62, 125]);
         let expected: Tournament = serde_json::from_value(tournament.clone()).unwrap();
         let mut director: Director = serde_json::from_value(stored).unwrap();
@@ -176,7 +178,7 @@ fn tournament_stored_by_0_8_0_keeps_its_terms_and_scores_and_its_rematch_is_fair
         director.handle(&scene, Input::Tick).unwrap();
         assert_eq!(director.tournament(), Some(&expected));
 
-        scene.started_ms += 1;
+        (scene.started_ms, scene.table_id) = (2_000, 2);
         director.handle(&scene, Input::Tick).unwrap();
         assert!(director.tournament().unwrap().is_fair);
     }

@@ -60,10 +60,6 @@ pub(super) const fn peer(player: u8) -> PeerId {
     PeerId([player; 32])
 }
 
-pub(super) fn key(player: u8) -> String {
-    peer(player).to_string()
-}
-
 fn open_table() -> Table {
     Table::open(Rules::default(), Player(HOST.peer().0), Chips(500_000), Moment::default()).unwrap()
 }
@@ -112,16 +108,16 @@ impl World {
         world
     }
 
-    /// Returns a tournament after three naturals. Anna's seat was freed before the second, with 10
-    /// on Pass, and she has sat down again.
-    pub(super) fn with_freed_seat() -> Self {
+    /// Returns a tournament after three naturals. Anna was offline at the second, with 10 on Pass, and
+    /// a stranger has bet on the third.
+    pub(super) fn under_way() -> Self {
         let mut world = Self::started();
         world.play(&[ANNA, BEN, CLEO]);
         world.bet(ANNA, Bet::Pass, 10);
         world.set_offline(&[ANNA]);
         world.play(&[BEN, CLEO]);
         world.set_offline(&[]);
-        world.play(&[ANNA, BEN]);
+        world.play(&[ANNA, BEN, STRANGER]);
         world
     }
 
@@ -194,11 +190,6 @@ impl World {
         self.tick()
     }
 
-    /// Gives the host's node records from another guest.
-    pub(super) fn receive(&mut self, dossier: &Dossier) {
-        merge(&mut self.held, dossier);
-    }
-
     pub(super) fn tick(&mut self) -> Vec<Action> {
         self.send(Input::Tick)
     }
@@ -224,7 +215,7 @@ impl World {
 
     /// Returns the guest's verdict on a night.
     pub(super) fn report_of(&self, night: NightId) -> Option<Report> {
-        self.audits.get(&night)?.report(None)
+        self.audits.get(&night)?.report()
     }
 
     pub(super) fn report(&self) -> Report {
@@ -232,7 +223,7 @@ impl World {
     }
 
     pub(super) fn reports(&self) -> impl Iterator<Item = Report> {
-        self.audits.values().filter_map(|audit| audit.report(None))
+        self.audits.values().filter_map(|audit| audit.report())
     }
 
     /// Returns the audit of a guest who arrives now.
@@ -246,7 +237,8 @@ impl World {
         let Chain { table, is_paused, members, banned, .. } = &self.chain;
         let table = table.as_ref().map(|table| director::Table {
             is_paused: *is_paused,
-            removed: banned.iter().copied().map(key).collect(),
+            rules: fair_rules(table.rules().clone(), 500),
+            removed: banned.iter().copied().map(peer).collect(),
             ..director::Table::of(table)
         });
         let member = |player: &u8| Member {
@@ -258,13 +250,14 @@ impl World {
             ..Member::default()
         };
         Scene {
+            host: HOST.peer(),
             now_ms: self.now_ms,
             started_ms: self.chain.started_ms,
             table_id: self.chain.table_id,
             link_needs_approval: self.chain.link_needs_approval,
             buy_in: 500,
-            members: members.iter().map(|player| (key(*player), member(player))).collect(),
-            offline: self.offline.iter().copied().map(key).collect(),
+            members: members.iter().map(|player| (peer(*player), member(player))).collect(),
+            offline: self.offline.iter().copied().map(peer).collect(),
             table,
             ..Scene::default()
         }
@@ -286,9 +279,9 @@ impl World {
         if self.is_linked {
             self.exchange();
         }
-        for (night, audit) in &mut self.audits {
-            let is_latest = night.started.0 == self.chain.started_ms;
-            audit.set_round(if is_latest { self.chain.round() } else { None });
+        for audit in self.audits.values_mut() {
+            let is_current = audit.dossier().latest().table.0 == self.chain.table_id;
+            audit.set_round(if is_current { self.chain.round() } else { None });
             feed(audit, &self.chain.rolls, u64::MAX);
         }
         actions
@@ -309,8 +302,9 @@ impl World {
             let Some((table, round)) = self.director.wanted_roll(scene) else { return };
             match rolls.get(&(table.0, round)) {
                 _ if self.is_busy => return,
-                Some(roll) => self.director.add_roll(scene, roll),
-                None => _ = self.director.note_missing_roll(scene),
+                Some(roll) => self.director.add_roll(scene, roll, None),
+                None if self.director.note_missing_roll(scene) => return,
+                None => {}
             }
         }
         panic!("the director wants rolls without end");
@@ -334,13 +328,14 @@ impl World {
             Action::Close => chain.table = None,
             Action::RequireApproval(is_needed) => chain.link_needs_approval = Some(*is_needed),
             Action::Unseat(key) => {
-                let player = Player(parse_peer(key).unwrap().0);
+                let player = Player(key.0);
                 chain.table.as_mut().unwrap().stand(player, Moment::default()).unwrap();
             }
-            Action::Readmit(key) => chain.banned.retain(|player| self::key(*player) != *key),
+            Action::Readmit(key) => chain.banned.retain(|player| peer(*player) != *key),
             Action::CallLastHand
             | Action::CancelLastHand
             | Action::RestartBetting
+            | Action::Ban(_)
             | Action::DeclineRebuy(_)
             | Action::TopUp { .. } => panic!("unexpected {action:?}"),
         }

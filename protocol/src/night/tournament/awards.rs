@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Roll;
 use super::story::ScoreChange;
 use crate::craps::Outcome;
+use crate::identity::PeerId;
 use crate::night::counted;
 
 /// The awards in the order in which they are given out, each with its lowest value.
@@ -31,7 +32,7 @@ const KINDS: [(AwardKind, u64); 9] = [
 #[non_exhaustive]
 pub struct Award {
     /// The player's key.
-    pub key: String,
+    pub key: PeerId,
     /// The kind of award.
     #[serde(rename = "type")]
     pub kind: AwardKind,
@@ -80,21 +81,42 @@ pub(super) struct Feats {
 }
 
 impl Award {
-    /// Returns the title and the fact: `Big win: 150 on one roll`.
-    pub fn describe(&self) -> String {
+    /// Returns the award's name: `Big win`.
+    pub const fn title(&self) -> &'static str {
+        match self.kind {
+            AwardKind::BigWin => "Big win",
+            AwardKind::Comeback => "Comeback",
+            AwardKind::HotShooter => "Hot shooter",
+            AwardKind::Streak => "Streak",
+            AwardKind::FrontRunner => "Front-runner",
+            AwardKind::Contrarian => "Contrarian",
+            AwardKind::HighRoller => "High roller",
+            AwardKind::HardLuck => "Hard luck",
+            AwardKind::Reliable => "Reliable",
+            AwardKind::Spectator => "Spectator",
+        }
+    }
+
+    /// Returns the fact for which it is given: `150 on one roll`.
+    pub fn fact(&self) -> String {
         let (value, come_outs) = (self.value, counted(self.value, "come-out"));
         match self.kind {
-            AwardKind::BigWin => format!("Big win: {value} on one roll"),
-            AwardKind::Comeback => format!("Comeback: climbed {value} from a low"),
-            AwardKind::HotShooter => format!("Hot shooter: won {come_outs} for Pass"),
-            AwardKind::Streak => format!("Streak: won {come_outs} in a row"),
-            AwardKind::FrontRunner => format!("Front-runner: led after {come_outs}"),
-            AwardKind::Contrarian => format!("Contrarian: {come_outs} on Don't pass"),
-            AwardKind::HighRoller => format!("High roller: {value} at stake on one roll"),
-            AwardKind::HardLuck => format!("Hard luck: lost {value} on one roll"),
-            AwardKind::Reliable => format!("Reliable: bet {}", counted(value, "stake")),
-            AwardKind::Spectator => "Spectator: watched the dice".into(),
+            AwardKind::BigWin => format!("{value} on one roll"),
+            AwardKind::Comeback => format!("climbed {value} from a low"),
+            AwardKind::HotShooter => format!("won {come_outs} for Pass"),
+            AwardKind::Streak => format!("won {come_outs} in a row"),
+            AwardKind::FrontRunner => format!("led after {come_outs}"),
+            AwardKind::Contrarian => format!("{come_outs} on Don't pass"),
+            AwardKind::HighRoller => format!("{value} at stake on one roll"),
+            AwardKind::HardLuck => format!("lost {value} on one roll"),
+            AwardKind::Reliable => format!("bet {}", counted(value, "stake")),
+            AwardKind::Spectator => "watched the dice".into(),
         }
+    }
+
+    /// Returns both: `Big win: 150 on one roll`.
+    pub fn describe(&self) -> String {
+        format!("{}: {}", self.title(), self.fact())
     }
 }
 
@@ -106,7 +128,7 @@ impl Feats {
     /// Notes a roll, after which the player with this `key` has this `score`.
     pub(super) fn add_roll(
         &mut self,
-        key: &str,
+        key: &PeerId,
         roll: &Roll,
         change: ScoreChange,
         score: i64,
@@ -130,7 +152,7 @@ impl Feats {
             self.streak = if has_won { self.streak + 1 } else { 0 };
             self.raise(AwardKind::Streak, self.streak);
             self.count_if(AwardKind::FrontRunner, is_first);
-            let is_shooter = roll.shooter.as_deref() == Some(key);
+            let is_shooter = roll.shooter == Some(*key);
             self.count_if(AwardKind::HotShooter, is_shooter && roll.pass == Some(Outcome::Win));
         }
     }
@@ -149,7 +171,7 @@ impl Feats {
 }
 
 /// Gives each of the `players` an award, and as few as possible the same kind.
-pub(super) fn distribute(players: &[(&String, &Feats)]) -> Vec<Award> {
+pub(super) fn distribute(players: &[(&PeerId, &Feats)]) -> Vec<Award> {
     let mut kinds = vec![None; players.len()];
     // First, each kind goes to a player whom nobody has beaten at it.
     for (kind, lowest) in KINDS {
@@ -169,7 +191,7 @@ pub(super) fn distribute(players: &[(&String, &Feats)]) -> Vec<Award> {
         }
     }
     let awards = players.iter().zip(kinds).map(|((key, feats), kind)| Award {
-        key: (*key).clone(),
+        key: **key,
         kind: kind.unwrap_or(AwardKind::Spectator),
         value: kind.map_or(0, |kind| feats.value(kind)),
     });

@@ -1,5 +1,5 @@
 //! The fair terms: stakes and table limits under which no single bet decides a night
-//! (`docs/nights.md`, Fair terms). `tests/fair.rs` measures what they achieve.
+//! (`drivers/docs/reference/nights.md`, Fair terms). `tests/fair.rs` measures what they achieve.
 
 use super::{Terms, Tournament};
 use crate::craps::odds::Offer;
@@ -27,6 +27,9 @@ const MAX_ODDS: PerNumber<Ratio> =
 const MAX_DONT_ODDS: PerNumber<Ratio> = PerNumber::all(Ratio::EVEN);
 /// The stake, its odds, and two more. Otherwise many bets would add up to an unlimited one.
 const MAX_BETS: u16 = 4;
+/// After the betting time, the shooter gets as long again, and at least this. The table waits so long
+/// for an absent shooter whose stake is up.
+const MIN_THROW_MS: u64 = 20_000;
 
 /// Selects the limit of one kind of bet.
 type Kind = fn(&mut Limits) -> &mut Limit;
@@ -34,12 +37,19 @@ type Kind = fn(&mut Limits) -> &mut Limit;
 impl Tournament {
     /// Returns a tournament that starts with the table's round `first_roll`. The stakes are 2, 5 and
     /// 10 % of `chips`, within the table's limits. The table should have [`fair_rules`], which do not
-    /// change the stakes.
+    /// change the stakes. Anybody enters, until it gets an [entry list](Self::has_entry_list).
     pub fn new(chips: u64, come_outs: u32, rules: &Rules, first_roll: u64) -> Self {
         let limit = &rules.limits.line;
         let most = limit.max.min(limit.max_win).min(limit.max_win_of_all);
         let stakes = STAKE_PERCENT.map(|percent| share(chips, percent).max(limit.min).min(most).0);
-        Self::on(Terms { chips, stakes, come_outs, first_roll, is_fair: true })
+        Self::on(Terms {
+            chips,
+            stakes,
+            come_outs,
+            first_roll,
+            is_fair: true,
+            has_entry_list: false,
+        })
     }
 }
 
@@ -58,7 +68,14 @@ pub fn fair_rules(mut rules: Rules, chips: u64) -> Rules {
     rules.odds = lower_odds(rules.odds, MAX_ODDS);
     rules.dont_odds = lower_odds(rules.dont_odds, MAX_DONT_ODDS);
     rules.max_bets = rules.max_bets.min(MAX_BETS);
+    let throw_ms = rules.window_ms.max(MIN_THROW_MS);
+    rules.shooter_ms = rules.shooter_ms.min(rules.window_ms.saturating_add(throw_ms));
     rules
+}
+
+/// Whether `rules` limit the bets as [`fair_rules`] does.
+pub fn has_fair_limits(rules: &Rules, chips: u64) -> bool {
+    Rules { shooter_ms: rules.shooter_ms, ..fair_rules(rules.clone(), chips) } == *rules
 }
 
 /// Returns `percent` of `chips`, rounded down. It cannot overflow up to 100 %.

@@ -1,13 +1,15 @@
 //! A tournament from one player's side: the limit, the stake that is due, and the place.
 
-use alloc::string::String;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use serde::Serialize;
 
 use super::{Score, Tournament};
 use crate::craps::Dice;
-use crate::night::{Contestant, rank};
+use crate::identity::PeerId;
+use crate::night::NightResults;
+use crate::night::places::rank;
 use crate::wire::{Hash, encode};
 
 /// The most throws of a roll-off. Two players tie in all of them once in 10¹⁵ nights.
@@ -55,8 +57,8 @@ impl Position {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Standing {
-    /// The player's key or, from a notice, its first digits.
-    pub key: String,
+    /// The player.
+    pub key: PeerId,
     /// The player's result.
     #[serde(flatten)]
     pub result: Score,
@@ -87,7 +89,7 @@ pub enum Chase {
 impl Tournament {
     /// Returns a player's figures. While the table `has_point`, a latecomer has missed the current
     /// come-out too.
-    pub fn position(&self, key: &str, has_point: bool) -> Position {
+    pub fn position(&self, key: &PeerId, has_point: bool) -> Position {
         let come_outs = self.played.saturating_add(has_point.into());
         let result = self.score(key).unwrap_or_else(|| self.entry(come_outs));
         let has_place = self.has_place(result) && !self.banned.contains(key);
@@ -112,17 +114,10 @@ impl Tournament {
         amount > self.stake() && (is_big_for_all || i128::from(amount) * 2 >= score.into())
     }
 
-    /// Returns the keys of the players in first place. It is cheaper than the
-    /// [`standings`](Self::standings).
-    pub fn leaders(&self) -> Vec<String> {
-        let placed = self
-            .scores
-            .iter()
-            .filter(|(key, result)| self.has_place(**result) && !self.banned.contains(*key));
-        let best = placed.clone().map(|(_, result)| result.score).max();
-        let tied = placed.filter(|(_, result)| Some(result.score) == best).map(|(key, _)| key);
-        let best_throws = tied.clone().map(|key| self.roll_off(key)).max().unwrap_or_default();
-        tied.filter(|key| self.roll_off(key) == best_throws).cloned().collect()
+    /// Returns the players in first place.
+    pub fn leaders(&self) -> Vec<PeerId> {
+        let first = self.standings().into_iter().filter(|row| row.place == Some(1));
+        first.map(|row| row.key).collect()
     }
 
     /// Returns the part of the stake that a player has yet to bet on the next roll. `line` is their
@@ -146,29 +141,21 @@ impl Tournament {
 
     /// Lists the players who have entered, by place. Those without one come last.
     pub fn standings(&self) -> Vec<Standing> {
-        let rows = Vec::from_iter(&self.scores);
-        let contestants = rows.iter().map(|(key, result)| Contestant {
-            score: Some(result.score),
-            roll_off: self.roll_off(key),
-            is_barred: !self.position(key, false).has_place,
-            ..Contestant::default()
+        let rows = rank(None, Vec::new(), &NightResults::default(), Some(self)).into_iter();
+        let standings = rows.map(|row| Standing {
+            key: row.key,
+            result: self.scores[&row.key],
+            place: row.place,
+            roll_off: row.roll_off,
         });
-        let contestants = Vec::from_iter(contestants);
-        let standings = rank(&contestants).into_iter().map(|place| {
-            let (key, result) = rows[place.index];
-            let roll_off = contestants[place.index].roll_off.clone();
-            Standing { key: key.clone(), result: *result, place: place.place, roll_off }
-        });
-        let mut standings = Vec::from_iter(standings);
-        standings.sort_by_key(|row| row.place.is_none());
-        standings
+        standings.collect()
     }
 
     /// Returns the totals of a player's throws in a roll-off, until no rival with the same score has
     /// thrown the same. It is empty unless the fair terms have ended with such a tie.
-    pub fn roll_off(&self, key: &str) -> Vec<u8> {
+    pub fn roll_off(&self, key: &PeerId) -> Vec<u8> {
         let is_decided = self.is_fair && (self.has_ended || self.is_over());
-        let competes = |key: &str| self.position(key, false).has_place;
+        let competes = |key: &PeerId| self.position(key, false).has_place;
         let Some(own) = self.scores.get(key) else { return Vec::new() };
         if !is_decided || !competes(key) {
             return Vec::new();
@@ -180,9 +167,9 @@ impl Tournament {
         let mut rivals = Vec::from_iter(rivals.map(|(rival, _)| rival));
         // The last roll's coin is in the hash, so nobody can choose a key that wins.
         let seed = self.rolls_hash();
-        let throw = |key: &str, number: usize| {
+        let throw = |key: &PeerId, number: usize| {
             let mut hasher = Hash::hasher("bitcraps 2026 night roll-off");
-            hasher.update(&encode(&(seed, key, number as u32)));
+            hasher.update(&encode(&(seed, key.to_string(), number as u32)));
             let mut output = hasher.finalize_xof();
             let bytes = core::iter::repeat_with(|| {
                 let mut byte = [0];

@@ -1,15 +1,21 @@
 //! A settled roll, reduced to what the scores need.
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString as _};
 
+use serde::{Deserialize, Serialize};
+
+use super::Tournament;
+use crate::chain::TableId;
 use crate::craps::{Bet, Dice, Moment, Outcome, Phase, Player, Table};
 use crate::identity::PeerId;
-use crate::receipt::Receipt;
+use crate::night::NightId;
+use crate::receipt::{Anchor, Receipt};
+use crate::time::BlockTime;
 use crate::wire::Hash;
 
 /// One roll's bets and results, by player.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roll {
     pub(in crate::night) round: u64,
     /// Commits to the throw's block and to its coin.
@@ -17,17 +23,19 @@ pub struct Roll {
     pub(super) is_come_out: bool,
     /// Whether the line bets are decided.
     pub(in crate::night) ends_come_out: bool,
-    /// Whether it is the seven-out of the last hand, which proves that the table closes.
-    pub(in crate::night) ends_last_hand: bool,
+    /// Whether a closing table throws it only for other bets than the line's.
+    is_run_out: bool,
+    /// The time and the state root of the throw's block, if the roll is from a receipt.
+    pub(in crate::night) block: Option<(BlockTime, Hash)>,
     /// The players who had a seat at a come-out, or whose bets won or lost.
-    pub(in crate::night) turns: BTreeMap<String, Turn>,
-    pub(super) shooter: Option<String>,
+    pub(in crate::night) turns: BTreeMap<PeerId, Turn>,
+    pub(super) shooter: Option<PeerId>,
     pub(super) pass: Option<Outcome>,
     dont_pass: Option<Outcome>,
 }
 
 /// One player's bets on one roll.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::night) struct Turn {
     /// The stake on the pass line, minus that on don't pass.
     pub(super) side: i128,
@@ -35,7 +43,7 @@ pub(in crate::night) struct Turn {
     pub(super) others: Bets,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Bets {
     pub(super) stakes: u64,
     net: i128,
@@ -46,8 +54,18 @@ impl Roll {
     pub fn of(receipt: &Receipt) -> Option<Self> {
         let table = &receipt.table.table;
         let Phase::Rolling { .. } = table.phase() else { return None };
-        let id = Hash::of("bitcraps 2026 night roll", &(receipt.header.hash(), receipt.claim.coin));
-        Some(Self { id, ..Self::settle(&mut table.clone(), receipt.claim.dice) })
+        let id = Self::id_of(receipt);
+        let block = Some((receipt.header.time, receipt.header.commitments.state));
+        Some(Self { id, block, ..Self::settle(&mut table.clone(), receipt.claim.dice) })
+    }
+
+    pub(in crate::night) fn id_of(receipt: &Receipt) -> Hash {
+        Hash::of("bitcraps 2026 night roll", &(receipt.header.hash(), receipt.claim.coin))
+    }
+
+    #[cfg(any(test, feature = "fuzzing"))]
+    pub(crate) fn without_block(self) -> Self {
+        Self { block: None, ..self }
     }
 
     /// Returns the roll as a core with these deliberate flaws would read it.
@@ -63,7 +81,8 @@ impl Roll {
     /// Settles the roll in progress at `table`.
     pub(in crate::night) fn settle(table: &mut Table, dice: Dice) -> Self {
         let mut turns = stakes(table);
-        let shooter = table.shooter().map(|player| PeerId(player.0).to_string());
+        let shooter = table.shooter().map(|player| PeerId(player.0));
+        let is_run_out = table.is_closing() && turns.values().all(|turn| turn.line.stakes == 0);
         let settlement = table.settle(dice, Moment::default());
         let (rules, point) = (table.rules(), settlement.point_before);
         for bet in &settlement.resolved {
@@ -73,13 +92,14 @@ impl Roll {
         turns.remove(&table.owner());
         let is_come_out = point.is_none();
         turns.retain(|_, turn| is_come_out || (turn.line.net, turn.others.net) != (0, 0));
-        let turns = turns.into_iter().map(|(player, turn)| (PeerId(player.0).to_string(), turn));
+        let turns = turns.into_iter().map(|(player, turn)| (PeerId(player.0), turn));
         Self {
             round: settlement.round.0,
             id: Hash::of("bitcraps 2026 night roll", &(settlement.round, dice)),
             is_come_out,
             ends_come_out: settlement.point_after.is_none(),
-            ends_last_hand: settlement.seven_out && table.is_last_hand(),
+            is_run_out,
+            block: None,
             turns: turns.collect(),
             shooter,
             pass: rules.outcome(Bet::Pass, point, dice),
@@ -87,8 +107,34 @@ impl Roll {
         }
     }
 
+    /// Returns the roll as `tournament` counts it. A close returns the line bets and takes no new ones,
+    /// so no stake is due at the rolls that decide the other bets.
+    pub(super) fn counted_by(&self, tournament: &Tournament) -> Cow<'_, Self> {
+        if !(self.is_run_out && tournament.has_entry_list) {
+            return Cow::Borrowed(self);
+        }
+        let mut roll = Self { is_come_out: false, ends_come_out: false, ..self.clone() };
+        roll.turns.retain(|_, turn| turn.others.net != 0);
+        Cow::Owned(roll)
+    }
+
+    /// Whether `anchor` proves that the roll was thrown in the `night` with this `number`, at its `table`.
+    pub(in crate::night) fn is_of(
+        &self,
+        anchor: Option<&Anchor>,
+        night: NightId,
+        number: u32,
+        table: TableId,
+    ) -> bool {
+        let game =
+            anchor.zip(self.block).and_then(|(anchor, (_, root))| anchor.game(night.host, &root));
+        game.is_some_and(|game| {
+            (game.started, game.night, game.table) == (night.started, number, table)
+        })
+    }
+
     /// Whether this player had a line bet on the table that the roll counts.
-    pub(in crate::night) fn has_line_bet(&self, key: &str) -> bool {
+    pub(in crate::night) fn has_line_bet(&self, key: &PeerId) -> bool {
         self.turns.get(key).is_some_and(|turn| turn.line.stakes > 0)
     }
 
@@ -106,6 +152,10 @@ impl Roll {
 }
 
 impl Turn {
+    pub(in crate::night) const fn has_stakes(&self) -> bool {
+        self.line.stakes > 0 || self.others.stakes > 0
+    }
+
     const fn group(&mut self, bet: Bet) -> &mut Bets {
         if matches!(bet, Bet::Pass | Bet::DontPass) { &mut self.line } else { &mut self.others }
     }

@@ -1,7 +1,6 @@
 //! The host's rulings: the inputs of the scores that no receipt shows.
 
 use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -9,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::Tournament;
 use super::roll::{Roll, Turn};
 use crate::identity::PeerId;
-use crate::night::parse_peer;
 
 /// A decision of the host that affects the scores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -25,7 +23,7 @@ pub struct Ruling {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum RulingKind {
-    /// The player's seat was freed before this come-out, which returned a line bet.
+    /// The player's seat was freed before this come-out, which returned a line bet. Stored by 0.8.0.
     FreedSeat {
         /// The player.
         player: PeerId,
@@ -34,9 +32,9 @@ pub enum RulingKind {
     },
     /// The player is no invited member: any score is dropped, and bets do not count.
     Excluded(PeerId),
-    /// The player is invited again, and can enter as a latecomer.
+    /// The player is on the entry list, and enters with a seat at a come-out or a decided bet.
     Included(PeerId),
-    /// The roll does not count, because the host's node lacks its block.
+    /// The roll does not count, because the host's node lacks its block. Stored by 0.8.0.
     LostRoll,
 }
 
@@ -47,47 +45,34 @@ pub(super) struct FreedSeat {
     /// The table's round of the come-out.
     pub(super) roll: u64,
     /// The player's key.
-    player: String,
+    player: PeerId,
     /// The stake on the pass line, minus that on don't pass.
     line: i64,
     /// Whether the come-out is decided, or the player has bet on it again.
     pub(super) is_over: bool,
 }
 
-/// A change of whether a player may compete. Anybody may until the host excludes them.
+/// A change of whether a player may compete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Admission {
     /// The table's round from which it applies.
     pub(super) roll: u64,
     /// The player's key.
-    player: String,
+    player: PeerId,
     /// Whether the player is excluded from then on.
     is_excluded: bool,
 }
 
 impl Tournament {
-    /// Notes that the host frees a player's seat before the come-out in the table's round `roll`.
+    /// Notes that the host has freed a player's seat before the come-out in the table's round `roll`.
     /// `line` is the player's stake on the pass line, minus that on don't pass.
-    pub fn free_seat(&mut self, roll: u64, player: &str, line: i64) {
-        match self.freed.iter_mut().find(|seat| seat.roll == roll && seat.player == player) {
+    pub(super) fn free_seat(&mut self, roll: u64, player: &PeerId, line: i64) {
+        match self.freed.iter_mut().find(|seat| seat.roll == roll && seat.player == *player) {
             Some(seat) if line != 0 => seat.line = line,
             Some(_) => {}
-            None => {
-                self.freed.push(FreedSeat { roll, player: player.into(), line, is_over: false })
-            }
+            None => self.freed.push(FreedSeat { roll, player: *player, line, is_over: false }),
         }
-    }
-
-    /// Returns a player's returned line bet that still counts; 0 if there is none.
-    pub fn freed_line(&self, key: &str) -> i64 {
-        let seat = self.freed.iter().find(|seat| seat.player == key && !seat.is_over);
-        seat.map_or(0, |seat| seat.line)
-    }
-
-    /// Drops the freed seats of rolls that are not scored yet, unless their player `competes`.
-    pub(in crate::night) fn retain_freed_seats(&mut self, competes: impl Fn(&str) -> bool) {
-        self.freed.retain(|seat| Some(seat.roll) < self.next_roll || competes(&seat.player));
     }
 
     pub(in crate::night) fn has_freed_seat_after(&self, roll: u64) -> bool {
@@ -95,50 +80,42 @@ impl Tournament {
     }
 
     /// Excludes or includes a player from the next roll on. Repeating it changes nothing.
-    pub(in crate::night) fn set_excluded(&mut self, player: &str, is_excluded: bool) {
+    pub(in crate::night) fn set_excluded(&mut self, player: &PeerId, is_excluded: bool) {
         let Some(roll) = self.next_roll else { return };
         if self.is_excluded(player) != is_excluded {
-            self.add_admission(Admission { roll, player: player.into(), is_excluded });
+            self.add_admission(Admission { roll, player: *player, is_excluded });
         }
         if is_excluded {
             self.scores.remove(player);
         }
     }
 
-    /// Skips the next roll for good.
-    pub(in crate::night) fn lose_roll(&mut self) {
-        let Some(roll) = self.next_roll else { return };
-        self.lost_rolls.insert(roll);
-        self.advance_to(roll);
-    }
-
-    /// Lists the rulings in the order of their rolls. Returns `None` if a key is malformed.
-    pub(in crate::night) fn rulings(&self) -> Option<Vec<Ruling>> {
+    /// Lists the rulings in the order of their rolls.
+    pub(in crate::night) fn rulings(&self) -> Vec<Ruling> {
         let mut rulings = Vec::new();
         for Admission { roll, player, is_excluded } in &self.admissions {
             let kind = if *is_excluded { RulingKind::Excluded } else { RulingKind::Included };
-            rulings.push(Ruling { roll: *roll, kind: kind(parse_peer(player)?) });
+            rulings.push(Ruling { roll: *roll, kind: kind(*player) });
         }
         for FreedSeat { roll, player, line, .. } in &self.freed {
-            let kind = RulingKind::FreedSeat { player: parse_peer(player)?, line: *line };
+            let kind = RulingKind::FreedSeat { player: *player, line: *line };
             rulings.push(Ruling { roll: *roll, kind });
         }
         let lost = self.lost_rolls.iter();
         rulings.extend(lost.map(|roll| Ruling { roll: *roll, kind: RulingKind::LostRoll }));
         rulings.sort_by_key(|ruling| ruling.roll);
-        Some(rulings)
+        rulings
     }
 
     /// Adds `rulings` to a tournament that has had no roll.
     pub(in crate::night) fn with_rulings(mut self, rulings: &[Ruling]) -> Self {
         for &Ruling { roll, kind } in rulings {
             match kind {
-                RulingKind::FreedSeat { player, line } => {
-                    self.free_seat(roll, &player.to_string(), line);
-                }
+                RulingKind::FreedSeat { .. } | RulingKind::LostRoll if self.has_entry_list => {}
+                RulingKind::FreedSeat { player, line } => self.free_seat(roll, &player, line),
                 RulingKind::Excluded(player) | RulingKind::Included(player) => {
                     let is_excluded = kind == RulingKind::Excluded(player);
-                    self.add_admission(Admission { roll, player: player.to_string(), is_excluded });
+                    self.add_admission(Admission { roll, player, is_excluded });
                 }
                 RulingKind::LostRoll => _ = self.lost_rolls.insert(roll),
             }
@@ -163,19 +140,20 @@ impl Tournament {
         self.next_roll = Some(roll);
     }
 
-    pub(super) fn is_excluded(&self, key: &str) -> bool {
+    /// Whether a player's bets on the next roll do not count.
+    pub(in crate::night) fn is_excluded(&self, key: &PeerId) -> bool {
         let latest = self
             .admissions
             .iter()
-            .rfind(|admission| admission.player == key && Some(admission.roll) <= self.next_roll);
-        latest.is_some_and(|admission| admission.is_excluded)
+            .rfind(|admission| admission.player == *key && Some(admission.roll) <= self.next_roll);
+        latest.map_or(self.has_entry_list, |admission| admission.is_excluded)
     }
 
     /// Plays the returned line bets as if they were up. Charging them as missed would punish a
     /// locked phone, and waiving them would let a leader avoid the risk.
-    pub(super) fn add_freed_seats(&mut self, turns: &mut BTreeMap<String, Turn>, roll: &Roll) {
+    pub(super) fn add_freed_seats(&mut self, turns: &mut BTreeMap<PeerId, Turn>, roll: &Roll) {
         for seat in self.freed.iter_mut().filter(|seat| !seat.is_over && seat.roll <= roll.round) {
-            let turn = turns.entry(seat.player.clone()).or_default();
+            let turn = turns.entry(seat.player).or_default();
             let has_bet_again = turn.line.stakes > 0;
             seat.is_over = has_bet_again || roll.ends_come_out;
             if !has_bet_again {

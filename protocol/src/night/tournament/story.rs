@@ -2,13 +2,13 @@
 //! (`docs/nights.md`, The story). None of it affects a score.
 
 use alloc::collections::BTreeMap;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::Serialize;
 
 use super::awards::{Award, Feats, distribute};
 use super::{Roll, Tournament};
+use crate::identity::PeerId;
 
 /// The course of a tournament, up to its latest scored roll.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -17,13 +17,13 @@ pub struct Story {
     /// The table's round of the latest roll.
     pub round: Option<u64>,
     /// That roll's effect on each score.
-    pub changes: BTreeMap<String, ScoreChange>,
+    pub changes: BTreeMap<PeerId, ScoreChange>,
     /// That roll's news, most important first.
     pub events: Vec<StoryEvent>,
     /// The parts of each score.
-    pub totals: BTreeMap<String, Totals>,
+    pub totals: BTreeMap<PeerId, Totals>,
     #[serde(skip)]
-    feats: BTreeMap<String, Feats>,
+    feats: BTreeMap<PeerId, Feats>,
 }
 
 /// One roll's effect on a score.
@@ -58,24 +58,24 @@ pub enum StoryEvent {
     /// A score has fallen to zero or below.
     Bust {
         /// The player.
-        key: String,
+        key: PeerId,
     },
     /// The first place has changed, and not everybody shares it.
     Lead {
         /// The players who have it now.
-        keys: Vec<String>,
+        keys: Vec<PeerId>,
     },
     /// A player has won a [big](super::Risk::Big) amount.
     BigWin {
         /// The player.
-        key: String,
+        key: PeerId,
         /// The chips.
         amount: u64,
     },
     /// A player has lost a big amount, and still has a score above zero.
     BigLoss {
         /// The player.
-        key: String,
+        key: PeerId,
         /// The chips.
         amount: u64,
     },
@@ -91,7 +91,7 @@ pub enum StoryEvent {
     /// A player has not bet the whole stake.
     Missed {
         /// The player.
-        key: String,
+        key: PeerId,
         /// The missing chips.
         amount: u64,
     },
@@ -103,7 +103,7 @@ impl Story {
         if tournament.is_over() {
             return;
         }
-        let before = tournament.clone();
+        let (before, roll) = (tournament.clone(), &*roll.counted_by(tournament));
         tournament.add_roll(roll);
         let leaders = tournament.leaders();
         // Nobody leads while everybody is level.
@@ -119,16 +119,16 @@ impl Story {
             let mut change = ScoreChange { bets: 0, missed: now.missed.saturating_sub(old.missed) };
             change.bets =
                 now.score.saturating_sub(old.score).saturating_add_unsigned(change.missed);
-            self.changes.insert(key.clone(), change);
+            self.changes.insert(*key, change);
             let start = old.score.saturating_add_unsigned(old.missed);
-            let totals = self.totals.entry(key.clone());
+            let totals = self.totals.entry(*key);
             totals.or_insert(Totals { start, missed: old.missed, won: 0, lost: 0 }).add(change);
-            let feats = self.feats.entry(key.clone()).or_insert_with(|| Feats::new(old.score));
+            let feats = self.feats.entry(*key).or_insert_with(|| Feats::new(old.score));
             feats.add_roll(key, roll, change, now.score, has_leader && leaders.contains(key));
 
-            let (key, amount) = (key.clone(), change.bets.unsigned_abs());
+            let (key, amount) = (*key, change.bets.unsigned_abs());
             if change.missed > 0 {
-                missed.push(StoryEvent::Missed { key: key.clone(), amount: change.missed });
+                missed.push(StoryEvent::Missed { key, amount: change.missed });
             }
             let is_big = before.is_big(old.score, amount);
             if old.score > 0 && now.score <= 0 {

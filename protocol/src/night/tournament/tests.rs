@@ -3,7 +3,6 @@ mod story;
 
 use super::*;
 use crate::craps::{Bet, Chips, Moment, Player, RollTicket, Rules};
-use crate::identity::PeerId;
 use crate::rng::Rng;
 
 const BANK: u8 = 9;
@@ -26,8 +25,8 @@ enum Style {
     ArrivesLate,
 }
 
-fn key(player: u8) -> String {
-    PeerId([player; 32]).to_string()
+const fn key(player: u8) -> PeerId {
+    PeerId([player; 32])
 }
 
 impl Game {
@@ -180,16 +179,6 @@ fn stakes_stay_within_the_limits_of_the_table() {
     (rules.limits.line.min, rules.limits.line.max) = (Chips(20), Chips(40));
     assert_eq!(Tournament::new(500, 8, &rules, 1).stakes, [20, 25, 40]);
     assert_eq!(Tournament::new(0, 8, &Rules::default(), 1).stakes, [1, 1, 1]);
-}
-
-#[test]
-fn notice_of_a_full_game_keeps_the_best_scores() {
-    let mut tournament = Game::new(8).tournament;
-    let score = |player| Score { score: 400 + i64::from(player), missed: 10, skipped: 1 };
-    tournament.scores = (0..160).map(|player| (key(player), score(player))).collect();
-    let parsed = Tournament::parse(&tournament.notice()).unwrap();
-    assert!((140..160).all(|player| parsed.score(&key(player)) == Some(score(player))));
-    assert!(tournament.notice().len() <= crate::chat::TEXT_BYTES);
 }
 
 /// Wins are counted by score alone, without the rule that would deny the fourth player a place.

@@ -23,16 +23,17 @@ const TAG: u8 = 126;
 const CAPABILITIES: u16 = 0;
 const ASK_LEAVES: u16 = 1;
 const LEAVES: u16 = 2;
-const NIGHT: u16 = 3;
 const ASK_DRY_RUN: u16 = 4;
 const DRY_RUN: u16 = 5;
+/// Release 0.8.0 uses kind 3, and cannot decode a record with a plan.
+const NIGHT: u16 = 6;
 
 /// The capability of responding to [`Extension::AskLeaves`].
 pub(crate) const BLOCK_LEAVES: &str = "block-leaves";
 /// The capability of responding to [`Extension::AskDryRun`].
 pub(crate) const DRY_RUNS: &str = "dry-runs";
 /// The capability of responding to [`NightMessage::Ask`].
-pub(crate) const NIGHT_RECORDS: &str = "night-records";
+pub(crate) const NIGHT_RECORDS: &str = "night-plans";
 
 const MAX_NAMES: usize = 64;
 const NAME_BYTES: usize = 32;

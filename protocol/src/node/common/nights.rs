@@ -280,7 +280,7 @@ impl Nights {
         {
             let lacks = |started: &BlockTime| {
                 let own = self.archive.get(NightId { started: *started, ..night });
-                *started != asked.started && own.is_none_or(|own| !own.latest().is_final())
+                *started != asked.started && own.is_none_or(|own| !own.latest().is_complete())
             };
             asked.missing = Some(listed.iter().copied().filter(lacks).rev().collect());
             is_progress = true;

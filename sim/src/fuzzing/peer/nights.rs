@@ -1,8 +1,9 @@
-//! The script in which the neighbour asks for a tournament's record, and passes it on.
+//! The script in which the neighbour asks for a night's record, and passes it on.
 
-use bitcraps_protocol::night::NightId;
-use bitcraps_protocol::night::director::{Director, Input, Scene, Settings};
-use bitcraps_protocol::time::BlockTime;
+use bitcraps_protocol::night::director::Director;
+use bitcraps_protocol::night::host::{Input, Setup, Sight, Step};
+use bitcraps_protocol::night::{NightHost, NightId};
+use bitcraps_protocol::time::{BlockTime, Time};
 
 use super::host::Process;
 use super::play::HOST;
@@ -14,11 +15,11 @@ pub(super) fn night_records(stage: &mut Stage) {
     start_night(stage);
     let host = stage.net.plan.peer(HOST);
     let node = stage.net.hosts[HOST].node().expect("the host runs");
-    let scene = Scene::of(node.state(), node.header().time, host).expect("the night has begun");
-    let night = NightId { host, started: BlockTime(scene.started_ms) };
+    let sight = node.night_sight(host, 0).expect("the night has begun");
+    let night = NightId { host, started: BlockTime(sight.scene.started_ms) };
     let mut director = Director::default();
     stage.scene("the neighbour asks for it", "Night");
-    publish(stage, &mut director, &scene);
+    publish(stage, &mut director, &sight);
     follow(stage, HOST, night);
     follow(stage, 1, night);
     stage.scene("the neighbour is the guests' only peer", "Night");
@@ -28,7 +29,7 @@ pub(super) fn night_records(stage: &mut Stage) {
         follow(stage, guest, night);
     }
     stage.scene("the neighbour passes a new revision on", "Night");
-    publish(stage, &mut director, &scene);
+    publish(stage, &mut director, &sight);
     stage.until("the new revision", |net| {
         let held = net.hosts[3].node().and_then(|node| node.night_records(night));
         held.is_some_and(|held| held.latest().revision > 1)
@@ -37,20 +38,21 @@ pub(super) fn night_records(stage: &mut Stage) {
 }
 
 /// Starts the host's program, which makes a new revision, and signs that.
-fn publish(stage: &mut Stage, director: &mut Director, scene: &Scene) {
-    let mut options = Settings::default();
-    options.tournament = Some(1);
-    director.start(options, scene.started_ms);
-    // The first step of a night opens the lobby, and the second finds the table running.
-    for _ in 0..2 {
-        director.handle(scene, Input::Tick).expect("a tick is never refused");
-    }
-    let record = director.records(stage.net.plan.peer(HOST)).last().expect("the lobby is over");
-    stage.net.call(HOST, |process, now| {
-        if let Process::Full(node) = process {
-            node.publish_night_record(now, record).expect("it is the host's record");
+fn publish(stage: &mut Stage, director: &mut Director, sight: &Sight) {
+    let setup = Setup { stored: director.clone(), ..Setup::default() };
+    let mut machine = NightHost::new(setup, Time::ZERO, sight);
+    machine.handle(Time::ZERO, sight, Input::Tick);
+    while let Some(step) = machine.poll() {
+        if let Step::Store(stored) = step {
+            *director = *stored;
+        } else if let Step::Publish(record) = step {
+            stage.net.call(HOST, |process, now| {
+                if let Process::Full(node) = process {
+                    node.publish_night_record(now, *record).expect("it is the host's record");
+                }
+            });
         }
-    });
+    }
 }
 
 /// The first call only probes the peers' capabilities.

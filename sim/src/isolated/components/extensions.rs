@@ -28,7 +28,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let full = &mut start(setup, &[])?;
     responds(
         full,
-        &["block-leaves", "directory", "dry-runs", "night-records", "slices", "subscriptions"],
+        &["block-leaves", "directory", "dry-runs", "night-plans", "slices", "subscriptions"],
         rng,
     )
     .context("a full node")?;

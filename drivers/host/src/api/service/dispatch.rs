@@ -147,7 +147,7 @@ impl Service {
             }
             ApiRequest::Lines(room) => {
                 let lines = ask::query(handle, move |node| api::lines(node, room)).await?;
-                Answer::of(&self.owners.mark(room, lines).await)
+                Answer::of(&lines)
             }
             ApiRequest::Invite => self.invite(parse(body)?, context, timeout).await?,
             ApiRequest::InviteGroup => {
@@ -233,7 +233,7 @@ impl Service {
             }
             ApiRequest::Lines(room) => {
                 let lines = move |node: &LightNode| shown(node.lines(room));
-                Answer::of(&self.owners.mark(room, ask::query_light(handle, lines).await?).await)
+                Answer::of(&ask::query_light(handle, lines).await?)
             }
             ApiRequest::Hands(id) => {
                 // Commands tell a closed table from an unused number by this error.
@@ -268,7 +268,7 @@ impl Service {
         let (events, history) = (self.hub.events(), self.handle.history());
         let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
-        stream.annotate(self.labeller.clone(), self.owners.clone(), self.is_light);
+        stream.annotate(self.labeller.clone(), self.is_light);
         if wants_snapshot {
             let (snapshot, at) = self.snapshot().await?;
             stream.begin_with(&snapshot, at);

@@ -62,7 +62,7 @@ impl Service {
     /// Refuses another buy-in while a tournament's table is open, because everybody starts level.
     async fn check_buy_in(&self, buy_in: u64, game: &Game) -> Result<(), RequestError> {
         let state = self.night.state();
-        let Some(chips) = state.and_then(|state| Some(state.plan.tournament.as_ref()?.chips))
+        let Some(chips) = state.and_then(|state| Some(state.view.plan.tournament.as_ref()?.chips))
         else {
             return Ok(());
         };

@@ -62,7 +62,7 @@ impl Service {
         let stream = EventStream::new(events, follow, None, hears_chat);
         let mut stream = stream
             .map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream);
-        stream.annotate(self.labeller.clone(), self.owners.clone(), self.is_light);
+        stream.annotate(self.labeller.clone(), self.is_light);
         stream
     }
 

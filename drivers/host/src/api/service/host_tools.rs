@@ -13,6 +13,7 @@ use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
 use bitcraps_protocol::craps::{Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::{NightId, Stage};
 use bitcraps_protocol::node::Node;
 use subtle::ConstantTimeEq as _;
 
@@ -22,8 +23,8 @@ use crate::api::night_link::{bank_name, own_name};
 use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
 use crate::api::{
-    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest, PersonView,
-    ask, hex, parse_peer,
+    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, NightRequest, OperationRequest,
+    PersonView, ask, hex, parse_peer,
 };
 use crate::sys::sync::lock;
 
@@ -116,7 +117,7 @@ impl Service {
             game,
             returns: self.key_copies().await?.waiting,
             name,
-            night: self.night.state().map(|state| state.settings),
+            night: self.night.settings(),
         };
         Ok(serde_json::to_value(state).expect("the state is plain data"))
     }
@@ -150,6 +151,19 @@ impl Service {
             self.invite_group(renewal, &Context::new(None), timeout).await?;
             return Ok(Answer::of(&()));
         }
+        // In a tournament, the host's program keeps a seat until its stake has had its roll.
+        let request = match &tool {
+            HostTool::Skip { player } => Some(NightRequest::Skip { player: parse_peer(player)? }),
+            HostTool::Remove { player } => {
+                Some(NightRequest::Remove { player: parse_peer(player)? })
+            }
+            _ => None,
+        };
+        if let Some(request) = request
+            && ask::query(&self.handle, runs_tournament).await?
+        {
+            return Ok(Answer::of(&self.night.request(request, timeout).await?));
+        }
         if let HostTool::Skip { player } = tool {
             self.skip_shooter(game.table, parse_peer(&player)?, timeout).await?;
             return Ok(Answer::of(&()));
@@ -158,7 +172,7 @@ impl Service {
         if let HostTool::Rebuy { player } = &tool
             && let Some(state) = self.night.state()
             && let Some((key, member)) = game.members.get_key_value(&parse_peer(player)?)
-            && !state.plan.allows_rebuy(&key.to_string(), member.bought_tonight.0, game.buy_in.0)
+            && !state.view.plan.allows_rebuy(key, member.bought_tonight.0, game.buy_in.0)
         {
             return Err(RequestError::new(
                 Code::Refused,
@@ -175,13 +189,11 @@ impl Service {
                 self.check_absent(player).await?;
                 operation(tool, &game)?
             }
-            HostTool::Pause {} => {
-                self.night.note_pause(game.table.0);
-                operation(tool, &game)?
-            }
             _ => operation(tool, &game)?,
         };
-        let accepted = self.submitter.submit_now(operation.into_operation()?).await;
+        let operation = operation.into_operation()?;
+        self.announce(&operation).await?;
+        let accepted = self.submitter.submit_now(operation).await;
         self.wait_for(accepted, timeout).await?;
         Ok(Answer::of(&()))
     }
@@ -246,6 +258,14 @@ impl Service {
             }
         }
     }
+}
+
+/// Whether the node's own game is a tournament whose table is open.
+fn runs_tournament(node: &Node) -> bool {
+    let host = node.address().peer;
+    let game = node.state().game(&host).filter(|game| node.state().table(game.table).is_some());
+    let records = game.and_then(|game| node.night_records(NightId { host, started: game.started }));
+    records.is_some_and(|records| records.latest().stage != Stage::Ordinary)
 }
 
 /// Returns the reason why the dice cannot be passed on from `shooter`, if there is one.

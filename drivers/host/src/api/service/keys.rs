@@ -164,7 +164,6 @@ impl Service {
             self.check_access(token).await?;
         }
         Ok(match request {
-            KeyRequest::Night { host } => self.night_for_page(parse_peer(&host)?).await?,
             KeyRequest::DiceWait {} => Answer::of(&crate::api::condition(&self.handle).dice_wait),
             KeyRequest::Terms { player } => {
                 Answer::of(&lock(&keys.copies).terms(parse_peer(&player)?))

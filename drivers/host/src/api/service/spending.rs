@@ -1,7 +1,7 @@
 //! The routes that spend chips: transactions and invitations.
 
 use bitcraps_api::table_not_found;
-use bitcraps_protocol::chain::{Operation, TableAction};
+use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::node::Node;
 
@@ -42,11 +42,7 @@ impl Service {
             // Resolved after the idempotency check, so a retry cannot pay a name's next owner.
             let operation = self.labeller.operation(operation).await?;
             let operation = self.with_odds_named(operation).await?.into_operation()?;
-            if let Operation::Manage { table, action: TableAction::Pause { paused: true } } =
-                operation
-            {
-                self.night.note_pause(table.0);
-            }
+            self.announce(&operation).await?;
             let mut reserved = None;
             if let (Some(guest), Operation::Bet { table, bet, amount, .. }) = (guest, &operation) {
                 reserved = Some(self.reserve(guest, *table, *bet, *amount).await?);

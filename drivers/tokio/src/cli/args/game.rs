@@ -362,9 +362,6 @@ pub(crate) struct Standings {
     /// Print CSV, for a spreadsheet
     #[arg(long, conflicts_with = "json")]
     pub(crate) csv: bool,
-    /// Add the columns place and received to the CSV, and for a tournament score and missed
-    #[arg(long, requires = "csv")]
-    pub(crate) wide: bool,
     /// Save the proof of a tournament's places for `verify`, such as friday.night
     #[arg(long, value_name = "FILE", conflicts_with_all = ["overall", "nights", "csv"])]
     pub(crate) export: Option<PathBuf>,

@@ -30,7 +30,7 @@ pub(crate) struct Receipt {
 pub(crate) struct Verify {
     /// A receipt in binary or JSON form, or a tournament from `standings --export`
     pub(crate) file: PathBuf,
-    /// The genesis file to trust [default: the one in the data directory]
+    /// The genesis file to trust [default: the one in the data directory, or in a tournament's file]
     #[arg(long, value_name = "FILE", conflicts_with = "header")]
     pub(crate) genesis: Option<PathBuf>,
     /// A block header to trust instead, from `network header`: in hexadecimal or in a file

@@ -304,7 +304,7 @@ fn choose_in_tournament(
     }
     let has_only_pass = line > 0 && view.bets.iter().filter(|bet| bet.player == own).count() == 1;
     let stake = tournament.stake();
-    let has_room = tournament.position(own, has_point).limit / 3 >= stake;
+    let has_room = tournament.position(&own.parse().ok()?, has_point).limit / 3 >= stake;
     (has_point && has_only_pass && is_daring && has_room).then(|| (Bet::PassOdds, 2 * stake))
 }
 

@@ -96,7 +96,12 @@ impl Condition {
             players: if is_open { players(game, table) } else { Vec::new() },
             link: game.invitation.as_ref().map(Link::of),
             score_check: game.score_check.clone(),
-            rematch: game.plan.iter().flat_map(|plan| plan.rematch.clone()).collect(),
+            rematch: game
+                .plan
+                .iter()
+                .flat_map(|plan| &plan.rematch)
+                .map(ToString::to_string)
+                .collect(),
             verdict: verdict(game),
         }
     }
@@ -166,7 +171,7 @@ fn main_rules(rules: &Rules) -> [(&'static str, String); 5] {
 }
 
 pub(crate) fn describe_hold(game: &GameView, hold: &Hold) -> String {
-    match (hold.kind, hold.by.as_ref().and_then(|key| label(game, key))) {
+    match (hold.kind, hold.by.as_ref().and_then(|key| label(game, &key.to_string()))) {
         (HoldKind::Break, Some(player)) => format!("{player} has called a break"),
         (HoldKind::Break, None) => "a player has called a break".into(),
         (HoldKind::Rest, _) if is_tournament_resting(game) => TOURNAMENT_REST.into(),
@@ -245,9 +250,9 @@ fn players(game: &GameView, table: Option<(&TableView, &HostingView)>) -> Vec<Pl
     let plan = game.plan.as_ref();
     let has_come = |key: &String| {
         game.tonight.players.iter().any(|row| row.player.peer == *key)
-            || plan.is_some_and(|plan| plan.arrivals.contains(key))
+            || plan.is_some_and(|plan| key.parse().is_ok_and(|key| plan.arrivals.contains(&key)))
     };
-    let is_offline = |key: &String| plan.is_some_and(|plan| plan.is_offline(key));
+    let is_offline = |key: &String| plan.is_some_and(|plan| super::plan::is_offline(plan, key));
     // A player who is offline is removed for a moment, to free the seat.
     let is_banned =
         |key: &String| game.removed.iter().any(|it| it.peer == *key) && !is_offline(key);

@@ -1,6 +1,6 @@
 //! A night's plan as players see it: breaks, rests, the limit on re-buys, and who needs a seat.
 
-use bitcraps_host::api::night::{Hold, HoldKind};
+use bitcraps_host::api::night::{Hold, HoldKind, NightPlan};
 use bitcraps_host::api::{GameView, PlayerView};
 
 pub(crate) const NO_BREAKS: &str =
@@ -27,11 +27,16 @@ pub(crate) fn are_breaks_off(game: &GameView) -> bool {
     game.plan.as_ref().is_some_and(|plan| plan.breaks_off)
 }
 
+/// Whether `player` has lost the connection to the host.
+pub(crate) fn is_offline(plan: &NightPlan, player: &str) -> bool {
+    player.parse().is_ok_and(|key| plan.offline.contains(&key))
+}
+
 /// Whether the host's program would decline a re-buy for `player`.
 pub(crate) fn is_out_of_rebuys(game: &GameView, player: &str) -> bool {
     let row = game.tonight.players.iter().find(|row| row.player.peer == player);
-    let bought_in = row.map_or(0, |row| row.bought_in);
-    game.plan.as_ref().is_some_and(|plan| !plan.allows_rebuy(player, bought_in, game.buy_in))
+    let (key, bought_in) = (player.parse().unwrap_or_default(), row.map_or(0, |row| row.bought_in));
+    game.plan.as_ref().is_some_and(|plan| !plan.allows_rebuy(&key, bought_in, game.buy_in))
 }
 
 /// Explains why a player [`is_out_of_rebuys`].

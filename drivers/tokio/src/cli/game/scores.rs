@@ -3,8 +3,7 @@
 
 use bitcraps_host::api::GameView;
 use bitcraps_host::api::night::Check;
-
-use crate::cli::output::names::short;
+use bitcraps_protocol::identity::PeerId;
 
 const PLACE: &str = "on this computer";
 const UNRECORDED: &str = "The scores are the host's word: this computer has not checked them.";
@@ -58,7 +57,7 @@ pub(crate) fn claims(game: &GameView) -> Vec<String> {
     if game.round.is_some() && !check.is_final {
         return Vec::new();
     }
-    check.claims.iter().map(|claim| claim.describe(&|key| name(game, key))).collect()
+    check.unproved(&|key| name(game, key))
 }
 
 /// Whether the table has closed, and this node has yet to check the host's final record.
@@ -81,7 +80,8 @@ fn has_scores(game: &GameView) -> bool {
     game.tonight.players.iter().any(|row| row.score.is_some())
 }
 
-pub(super) fn name(game: &GameView, key: &str) -> String {
-    let row = game.overall.players.iter().find(|row| row.player.peer == key);
-    row.map_or_else(|| short(key), |row| row.player.called.as_str()).to_owned()
+pub(super) fn name(game: &GameView, key: &PeerId) -> String {
+    let mut rows = game.overall.players.iter().chain(&game.tonight.players);
+    rows.find(|row| row.player.key() == *key)
+        .map_or_else(|| key.short(), |row| row.player.called.clone())
 }

@@ -140,7 +140,7 @@ pub(crate) fn status(game: &GameView, condition: &Condition, own: &str) -> Strin
         requests(game, true)
     } else {
         let chips = chips(game, own).map(grouped);
-        let score = game.tournament().and_then(|tournament| tournament.score(own));
+        let score = game.tournament().and_then(|tournament| tournament.score(&own.parse().ok()?));
         let score = score.map(|entry| tournament::score(entry.score));
         let rows = [("chips", chips), ("score", score)];
         rows.map(|(label, value)| line(label, &value.unwrap_or_default())).concat()

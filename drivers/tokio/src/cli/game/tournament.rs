@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::night::{NightResults, Tournament, counted};
+use bitcraps_host::api::night::{Tournament, counted};
 use bitcraps_host::api::{GameView, PlayerView, TableView};
 use bitcraps_protocol::craps::Bet;
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -69,25 +69,12 @@ pub(crate) fn winner(game: &GameView) -> Option<String> {
     Some(format!("{} {verb} with {}{how}", listed(&names), score(best)))
 }
 
-/// Returns the sentence about a tournament that has closed. Without the host's record, a guest's
-/// node names the winner only if it has heard the scores of the last come-out.
-pub(crate) async fn outcome(client: &Client, game: &GameView) -> Option<String> {
+/// Returns the sentence about a tournament that has closed.
+pub(crate) fn outcome(game: &GameView) -> Option<String> {
     if game.table_name.is_none() && lacks_last_rolls(game) {
         return Some("This node is still checking the last rolls.".into());
     }
-    let winner = winner(game)?;
-    let has_heard_all = async {
-        let chat = client.lines_of(Some(game.table), None).await.ok()?;
-        NightResults::from_chat(game, game.started_ms, &chat.lines)
-            .tournament
-            .filter(Tournament::is_over)
-    };
-    // After the close, only the host's node and one with its record have a plan.
-    Some(if game.plan.is_some() || has_heard_all.await.is_some() {
-        format!("{winner}.")
-    } else {
-        "This node may lack the last scores; the host's computer has the final ones.".into()
-    })
+    Some(format!("{}.", winner(game)?))
 }
 
 /// Whether this node checks the scores, and further rolls may change them.

@@ -6,8 +6,12 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use bitcraps_host::api::{CauseCode, OperationRequest, TableView, TransactionView};
+use bitcraps_host::api::{
+    CauseCode, NightRequest, NightSettings, OperationRequest, TableView, TransactionView,
+    parse_peer,
+};
 use bitcraps_tokio::api_client::Client;
+use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use crate::cli::exit::refusal;
@@ -21,13 +25,31 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
 
-/// Passes the dice on from the shooter, who must be `expected` if that is given. Returns the last
-/// transaction, and a description of the result.
+/// The result of a skip, as JSON.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum Skipped {
+    /// The last transaction.
+    Sent(Box<TransactionView>),
+    /// The response of the program that runs a tournament.
+    Requested(NightSettings),
+}
+
+/// Whether `table` is that of this node's own tournament, whose program must free its seats.
+pub(crate) async fn is_tournament_table(client: &Client, table: u32) -> anyhow::Result<bool> {
+    let game = found(client.game(&client.status().await?.peer).await)?;
+    Ok(game.is_some_and(|game| {
+        game.table == table && game.round.is_some() && game.tournament().is_some()
+    }))
+}
+
+/// Passes the dice on from the shooter, who must be `expected` if that is given. Returns the response,
+/// and a description of the result.
 pub(crate) async fn skip_shooter(
     client: &Client,
     table: u32,
     expected: Option<&str>,
-) -> anyhow::Result<(TransactionView, String)> {
+) -> anyhow::Result<(Skipped, String)> {
     let view = client.table(table).await?;
     let shooter = view
         .shooter
@@ -45,19 +67,34 @@ pub(crate) async fn skip_shooter(
     if shooter == client.status().await?.peer {
         let pass = client.submit(OperationRequest::PassDice { table, round: view.round }, false);
         let passed = wait_for(client, &pass.await?).await?;
-        return Ok((passed, "passed the dice on".to_owned()));
+        return Ok((Skipped::Sent(Box::new(passed)), "passed the dice on".to_owned()));
     }
-    let readmitted = remove_and_readmit(client, table, shooter).await?;
-    ensure!(
-        client.table(table).await?.shooter != view.shooter,
-        refusal(CauseCode::ROLLING, ROLLING)
-    );
+    let skipped = if is_tournament_table(client, table).await? {
+        let settings =
+            client.change_night(NightRequest::Skip { player: parse_peer(shooter)? }).await?;
+        if settings.waits_for_roll {
+            let waits = format!(
+                "{} has the stake up, which must have its roll: the house throws when the shooter's \
+                 time is up, and the dice then pass on",
+                label(client, shooter).await
+            );
+            return Ok((Skipped::Requested(settings), waits));
+        }
+        Skipped::Requested(settings)
+    } else {
+        let readmitted = remove_and_readmit(client, table, shooter).await?;
+        ensure!(
+            client.table(table).await?.shooter != view.shooter,
+            refusal(CauseCode::ROLLING, ROLLING)
+        );
+        Skipped::Sent(Box::new(readmitted))
+    };
     let done = format!(
         "passed the dice on from {}; their seat is free and their removable bets are returned, \
          and they can sit down again at once",
         label(client, shooter).await
     );
-    Ok((readmitted, done))
+    Ok((skipped, done))
 }
 
 /// Unseats `player`, whose bets are returned or play out. A player whose seat is not free within
@@ -111,7 +148,7 @@ pub(crate) fn seated(view: &TableView) -> impl Iterator<Item = &str> {
 }
 
 /// Has no effect if both operations fall into one roll, during which a table unseats nobody.
-pub(crate) async fn remove_and_readmit(
+async fn remove_and_readmit(
     client: &Client,
     table: u32,
     player: &str,

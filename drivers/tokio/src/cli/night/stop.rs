@@ -3,38 +3,43 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bitcraps_host::api::night::STOPPED;
 use bitcraps_host::api::{GameView, RankView};
-use bitcraps_host::runtime::Handle;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::backups;
-use super::director::say;
+use super::director::{self, Machine};
 use crate::cli::game::scores;
 use crate::cli::game::standings::{self, Period};
 use crate::cli::output::aside;
 use crate::cli::output::labels::Labels;
 use crate::cli::session::Session;
 
-/// The time that the notice gets to reach the players before their links close.
+/// The time that the last record gets to reach the players before their links close.
 const DELIVERY_TIME: Duration = Duration::from_millis(400);
 
-pub(crate) async fn report(config: &Settings, session: &Session, running: &Running) {
-    running.night().stop();
+pub(crate) async fn report(
+    config: &Settings,
+    session: &Session,
+    running: &Running,
+    machine: &Machine,
+) {
     let Ok(game) = session.client.game(&running.address().peer.to_string()).await else { return };
     if let Some(reminder) = backups::reminder(config, &game) {
         aside(&format!("warning: {reminder}"));
     }
     // The caller allows little time.
-    tokio::join!(tell_players(running.handle(), &game), print_standings(session, &game));
+    tokio::join!(tell_players(running, machine, &game), print_standings(session, &game));
 }
 
-async fn tell_players(handle: &Handle, game: &GameView) {
-    let has_listeners = game.round.is_some() && !handle.status().peers.is_empty();
-    if has_listeners && say(handle, game.table, STOPPED).await {
+async fn tell_players(running: &Running, machine: &Machine, game: &GameView) {
+    // A night that is over loses nothing.
+    if game.round.is_some()
+        && director::stop(running, machine).await
+        && !running.handle().status().peers.is_empty()
+    {
         sleep(DELIVERY_TIME).await;
     }
 }

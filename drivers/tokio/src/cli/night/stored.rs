@@ -50,8 +50,8 @@ fn read(data_dir: &DataDir, name: &str) -> anyhow::Result<Director> {
     }
 }
 
-/// Stores `director`, after moving its oldest results to their own file.
-pub(super) fn store(data_dir: &DataDir, director: &mut Director) -> anyhow::Result<()> {
+/// Stores `director`, after moving its oldest results to their own file. Returns their number.
+pub(super) fn store(data_dir: &DataDir, mut director: Director) -> anyhow::Result<usize> {
     let excess = director.results().count().saturating_sub(MAX_EARLIER + 1);
     if excess > 0 {
         let mut file = read_earlier(data_dir)?;
@@ -65,7 +65,8 @@ pub(super) fn store(data_dir: &DataDir, director: &mut Director) -> anyhow::Resu
         data_dir.write(EARLIER_NIGHTS, &file)?;
         director.drop_results(excess);
     }
-    Ok(data_dir.write(FILE, encode(director).as_bytes())?)
+    data_dir.write(FILE, encode(&director).as_bytes())?;
+    Ok(excess)
 }
 
 fn read_earlier(data_dir: &DataDir) -> anyhow::Result<Vec<u8>> {
@@ -86,7 +87,7 @@ pub(super) fn decode(text: &str) -> Option<Director> {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::night::director::{Input, Scene};
+    use serde_json::json;
 
     use super::*;
 
@@ -94,14 +95,17 @@ mod tests {
     fn results_of_any_number_of_nights_are_kept_in_a_file_of_bounded_size() {
         let directory = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(directory.path());
-        let (mut director, mut scene) = (Director::default(), Scene::default());
-        for started_ms in 1..=130 {
-            scene.started_ms = started_ms;
-            director.handle(&scene, Input::Tick).unwrap();
-            if started_ms > 125 {
-                // The second write stands for a crash between the two files.
-                store(&data_dir, &mut director.clone()).unwrap();
-                store(&data_dir, &mut director).unwrap();
+        let night =
+            |started_ms: u64| json!({"started_ms": started_ms, "bettors": [], "closed": null});
+        for (first, latest, moved) in [(1, 126, 25), (26, 130, 4)] {
+            let earlier = Vec::from_iter((first..latest).map(night));
+            let state = json!({"earlier": earlier, "tonight": {"results": night(latest)}});
+            // The second write stands for a crash between the two files.
+            for _ in 0..2 {
+                assert_eq!(
+                    store(&data_dir, serde_json::from_value(state.clone()).unwrap()).unwrap(),
+                    moved
+                );
             }
         }
         let nights = |own: Director| Vec::from_iter(own.results().map(|night| night.started_ms));

@@ -137,7 +137,7 @@ pub(crate) async fn fetch(
     let records = choose_records(chains);
     if !records.is_empty() {
         let nights = BTreeSet::from_iter(records.iter().map(Dossier::night));
-        aside(&format!("fetched the records of {}", counted(nights.len() as u64, "tournament")));
+        aside(&format!("fetched the records of {}", counted(nights.len() as u64, "night")));
     }
     Ok(Fetched { records, warnings })
 }
@@ -150,7 +150,7 @@ fn choose_records(chains: Vec<Download>) -> Vec<Dossier> {
         if finished.contains(&dossier.night()) {
             continue;
         }
-        if dossier.latest().is_final() {
+        if dossier.latest().is_complete() {
             finished.insert(dossier.night());
         }
         records.push(dossier);

@@ -60,7 +60,10 @@ fn players(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area
         let bets = table.bets.iter().filter(|bet| bet.player == player.player);
         let chips: u64 = bets.map(|bet| bet.amount).sum();
         let mut labels = hosting::labels(seat, &player.player);
-        labels.extend(plan.is_some_and(|it| it.is_offline(&player.player)).then_some("offline"));
+        labels.extend(
+            plan.is_some_and(|it| crate::cli::game::plan::is_offline(it, &player.player))
+                .then_some("offline"),
+        );
         labels.extend(if player.leaving {
             Some("leaving")
         } else {

@@ -6,6 +6,7 @@ program, and are compared with the last release's.
 The names under which a tour records something are keys in the releases' files, so they cannot change.
 """
 
+import csv
 import json
 import os
 import re
@@ -155,6 +156,25 @@ class BaseTour:
     def nights(self, data):
         """The standings of each night, which need no running node."""
         return self.json("standings", "--nights", data=data, called="bitcraps standings --nights")["nights"]
+
+    def spreadsheet(self, *flags, data):
+        """The rows of `standings --csv`. Recordings also have what only JSON has now: ranks, and an idle host."""
+        text = self.product.run("standings", *flags, "--csv", data=data).lstrip("\ufeff")
+        printed, game = list(csv.DictReader(text.splitlines())), self.product.json("standings", *flags, data=data)
+        nights = {f"night {night['night']}": night["tonight"] for night in game.get("nights", ())}
+        rows = []
+        for period, standings in (nights or {period: game[period] for period in ("tonight", "overall")}).items():
+            own = [row for row in printed if row["period"] == period]
+            for player in standings["players"]:
+                key, row = player["player"]["peer"], dict.fromkeys(own[0], "")
+                if player.get("is_hidden"):
+                    row |= {name: str(player[name]) for name in ("bought_in", "chips", "on_table", "net", "received")}
+                    row |= {"period": period, "kind": "player", "player": player["player"]["called"], "key": key}
+                else:
+                    row = next(row for row in own if row["key"] == key)
+                rows.append(row | {"rank": str(player["rank"])})
+            rows += [row | {"rank": ""} for row in own if row["kind"] != "player"]
+        return rows
 
     def journal(self, data):
         return only(

@@ -4,7 +4,6 @@ The data was made with the clocks set back. When a network resumes, its link has
 idle players lose their seats. Stored facts are therefore read from nodes without a quorum.
 """
 
-import csv
 import json
 import re
 import shutil
@@ -148,8 +147,7 @@ class Tour(BaseTour):
         here["pages"] = self.http(node, "GET", "/v1/history/pages?from=0")
         here["by name"] = [node.get(f"/v1/accounts/{label}")["peer"] for label in ("LOU", "Cora%20M%C3%BCller")]
         here["standings"] = self.json("standings", "--stale", data=node.data, called="bitcraps standings")
-        text = self.product.run("standings", "--csv", "--stale", data=node.data)
-        here["spreadsheet"] = list(csv.DictReader(text.lstrip("\ufeff").splitlines()))
+        here["spreadsheet"] = self.spreadsheet("--stale", data=node.data)
         self.json("game", "show", "--host", "anna", "--stale", data=node.data, called="bitcraps game show")
         self.exit("balance", "bert", "--stale", data=node.data, called="balance of an ambiguous name")
 

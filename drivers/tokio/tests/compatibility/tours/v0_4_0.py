@@ -3,7 +3,6 @@
 The data was made with the clocks set back, so every start of `host` begins a new night.
 """
 
-import csv
 import json
 import re
 import shutil
@@ -54,11 +53,7 @@ class Tour(BaseTour):
             for name in ((), *([it["name"]] for it in backups))
         ]
         self.facts["a night"] = self.json("standings", "--night", "3", data=ANNA, called="bitcraps standings --night")
-        self.facts["spreadsheet"] = list(
-            csv.DictReader(
-                self.product.run("standings", "--nights", "--csv", data=self.at(ANNA)).lstrip("\ufeff").splitlines()
-            )
-        )
+        self.facts["spreadsheet"] = self.spreadsheet("--nights", data=self.at(ANNA))
         for call in (
             "standings --night 99",
             "standings --nights --tonight",

@@ -4,7 +4,6 @@
 `continue_night` last.
 """
 
-import csv
 import json
 import shutil
 import signal
@@ -85,11 +84,7 @@ class Tour(BaseTour):
         for name in ANNA, "club/bert", "club/old", *(f"partners/{name}" for name in self.made["partners"]["names"]):
             self.facts[f"journal of {name}"] = self.journal(name)
         self.facts["nights"] = self.nights(ANNA)
-        self.facts["spreadsheet"] = list(
-            csv.DictReader(
-                self.product.run("standings", "--nights", "--csv", data=self.at(ANNA)).lstrip("\ufeff").splitlines()
-            )
-        )
+        self.facts["spreadsheet"] = self.spreadsheet("--nights", data=self.at(ANNA))
         for target in "disk", "kept":
             self.facts[f"backups in {target}"] = [
                 self.json("backup", verb, "--target", self.at(target), data=ANNA) for verb in ("list", "verify")
@@ -266,12 +261,6 @@ class Tour(BaseTour):
             without(self.http(host, "POST", "/v1/night", it, called=f"/v1/night {it['type']}"), "max_bots")
             for it in requests
         ]
-        # Other nodes read the plan from this line of the chat, so its words are a format.
-        notice = f"[night] 70 rolls, through roll {night.game()['plan']['goal']['last_round']}"
-        until(
-            lambda: notice in (line["text"] for line in host.get(f"/v1/tables/{night.game()['table']}/chat")["lines"]),
-            f"the notice {notice!r}",
-        )
         self.exit("game", "again", data=host.data, called="game again at an open table")
         self.facts["absent"] = sorted(
             row["player"]["peer"]

@@ -3,7 +3,6 @@
 The night in `ahead` was played with the clocks a century ahead, so `host` continues it on any date.
 """
 
-import csv
 import json
 import re
 from pathlib import Path
@@ -18,6 +17,7 @@ ANNA = "league/anna"
 QUICK = "--profile lan --stand-in --clear --until 200ms --blocks 1"
 # Saved runs, with their flags and exit codes.
 RUNS = {"restored": (f"{QUICK} --players 1 --script restored-quorum", 0), "failed": (f"{QUICK} --flaw quorum-2f", 10)}
+COLUMNS = ["period", "kind", "rank", "player", "key", "bought_in", "chips", "on_table", "net", "place", "received"]
 METRICS = "stalled", "diagnostics", "block_time_ahead_seconds", "views_entered"
 
 
@@ -89,10 +89,9 @@ class Tour(BaseTour):
         self.expect(
             self.nights("league/recovered")[0] == self.facts["nights"][0], "nights.recovered gives other standings"
         )
-        # The order of columns stays, and only --wide may get more.
-        for wide, columns in ((), None), (("--wide",), 11):
-            text = self.product.run("standings", "--nights", "--csv", *wide, data=self.at(ANNA)).lstrip("\ufeff")
-            self.facts[" ".join(("spreadsheet", *wide))] = [row[:columns] for row in csv.reader(text.splitlines())]
+        rows = self.spreadsheet("--nights", data=self.at(ANNA))
+        for name, columns in ("spreadsheet", COLUMNS[:9]), ("spreadsheet --wide", COLUMNS):
+            self.facts[name] = [columns, *([row[column] for column in columns] for row in rows)]
         self.facts["backups"] = list(map(as_sets, self.ask("backup", "list", "--target", DISK, data=ANNA)))
         self.facts["verified"] = as_sets(self.ask("backup", "verify", "--target", DISK, data=ANNA))
         self.facts["orphans"] = self.ask("backup", "prune", "--dry-run", "--target", DISK, data=ANNA)["orphans"]
@@ -163,16 +162,6 @@ class Tour(BaseTour):
             f"one shard of two gives {merged['verdict']}, and lacks {merged['missing']}",
         )
 
-    def wait_for_notice(self, night, pattern):
-        """Other nodes read these lines of the chat, so their words are a format."""
-        chat = f"/v1/tables/{night.game()['table']}/chat"
-        return until(
-            lambda: next(
-                filter(None, (re.fullmatch(pattern, line["text"]) for line in night["anna"].get(chat)["lines"])), None
-            ),
-            f"the notice {pattern}",
-        )
-
     def lobby(self):
         """The stored lobby continues: a later arrival gets equal chips, the night starts, and its places close."""
         made, night = self.made["league"], Season(self.product, self.at("ahead"), self.made["league"]["names"])
@@ -199,19 +188,17 @@ class Tour(BaseTour):
             for row in night.game()["tonight"]["players"]
         }
         self.facts["topped up"] = until(lambda: (row := rows().get(eve)) and row["bought_in"] and row, "equal chips")
-        for notice in (
-            r"\[lobby\] waiting until the host says that everybody is in",
-            rf"\[chips\] everybody is topped up to {level}",
-            r"\[breaks\] the host has turned breaks off",
-        ):
-            self.wait_for_notice(night, notice)
-        self.facts["received"] = self.wait_for_notice(night, r"\[received\] (\d+ by [0-9a-f]{2})[0-9a-f]*")[1]
+        seen = lambda: night["eve"].get(f"/v1/games/{night.game()['host']['peer']}")
+        terms = {"lobby": True, "equal_chips": level, "breaks_off": True}
+        until(lambda: terms.items() <= (seen()["plan"] or {}).items(), "the plan at a guest")
+        row = until(lambda: next((row for row in seen()["tonight"]["players"] if row["received"]), None), "a gift")
+        self.facts["received"] = f"{row['received']} by {row['player']['peer'][:2]}"
         for call in "bet pass 5", "sit", "transfer bert 99999":
             self.cause(*call.split(), data="ahead/eve")
         self.interface["start"] = without(
             self.http(anna, "POST", "/v1/night", {"type": "start"}, called="/v1/night start"), "max_bots"
         )
-        self.wait_for_notice(night, r"\[lobby\] everybody is in")
+        until(lambda: not seen()["plan"].get("lobby"), "the start at a guest")
         until(lambda: not night.game()["paused"], "the table resuming")
         night.catch_up("eve")
         for call in "bet come 5", "bet pass 5 --round 9", "down field":
@@ -226,10 +213,8 @@ class Tour(BaseTour):
 
         until(has_point, "a point")
         self.product.run("game", "last-hand", data=anna.data)
-        self.expect(
-            eve.startswith(self.wait_for_notice(night, r"\[places\] only for ([0-9a-f]+)")[1]),
-            "another player gets a place",
-        )
+        in_time = lambda: [row["player"]["peer"] for row in seen()["tonight"]["players"] if not row["is_late"]]
+        until(lambda: in_time() == [eve], "only Eve getting a place")
 
     def corrected_clock(self):
         """The stored timeline shows that the same night is old, so another begins, and has a rematch."""

@@ -4,7 +4,6 @@ The night in `ahead` was played with the clocks a century ahead, so `host` conti
 keys are recent, on any date. Its table is paused, and the house waits an hour, so only the tour rolls.
 """
 
-import csv
 import json
 import re
 import shlex
@@ -166,8 +165,7 @@ class Tour(BaseTour):
                 results(self.facts[f"nights of {name}"][0]["tonight"]) == self.made["cup"]["results"],
                 f"the finished tournament of {name} has other results",
             )
-        text = self.product.run("standings", "--nights", "--csv", "--wide", data=self.at(ANNA)).lstrip("\ufeff")
-        self.facts["spreadsheet"] = list(csv.DictReader(text.splitlines()))
+        self.facts["spreadsheet"] = self.spreadsheet("--nights", data=self.at(ANNA))
 
     def stored_state(self) -> None:
         """The state in the middle of a tournament, read from a node without a quorum."""
@@ -275,7 +273,7 @@ class Tour(BaseTour):
             night.start(name, "node")
         self.payments(night)
         self.go_offline(night, "eve")
-        self.notices(night)
+        self.guest_view(night)
         self.play_to_the_end(night)
 
     def payments(self, night: Season) -> None:
@@ -315,27 +313,23 @@ class Tour(BaseTour):
 
         until(is_offline, f"{name} being offline")
 
-    def notices(self, night: Season) -> None:
-        """Other nodes read the scores and who is offline from the chat, so these lines are a format."""
-        stored, anna = self.made["cup"]["tournament"], night["anna"]
-        eve, chat = self.facts["state"]["peer"], f"/v1/tables/{night.game()['table']}/chat"
+    def guest_view(self, night: Season) -> None:
+        """A guest's node has the scores, and knows who is offline."""
+        stored, route = self.made["cup"]["tournament"], f"/v1/games/{peer(night['anna'])}"
 
-        def notice(pattern: str) -> str:
-            def find() -> str | None:
-                lines = (line["text"] for line in anna.get(chat)["lines"] if line.get("notice") is True)
-                return next((text for text in lines if re.fullmatch(pattern, text)), None)
+        def plan_at_guest() -> Any:
+            plan = night["bert"].get(route)["plan"] or {}
+            return plan.get("offline") == [self.facts["state"]["peer"]] and plan
 
-            return str(until(find, f"the notice {pattern}"))
-
-        terms, *rows = notice(r"\[places\] tournament .*").split("; ")
-        self.facts["notice"] = [terms, [row.split()[1:] for row in rows]]
-        notice(rf"\[lobby\] offline: {eve[:2]}[0-9a-f]*")
-
-        def scores_at_guest() -> list[Any]:
-            plan = night["bert"].get(f"/v1/games/{peer(anna)}")["plan"] or {}
-            return list((plan.get("tournament") or {"scores": {}})["scores"].values())
-
-        scores = [only(score, "score", "missed", "skipped") for score in until(scores_at_guest, "a guest's scores")]
+        seen = until(plan_at_guest, "a guest's plan")["tournament"]
+        scores = [only(score, "score", "missed", "skipped") for score in seen["scores"].values()]
+        # The recording has these facts in the words of that release's chat.
+        stakes = " ".join(map(str, seen["stakes"]))
+        self.facts["notice"] = [
+            f"[places] tournament of {seen['chips']}, stakes {stakes}, rounds of {seen['come_outs']}, "
+            f"played {seen['played']}",
+            [list(map(str, own.values())) for own in sorted(scores, key=lambda own: (-own["score"], own["missed"]))],
+        ]
         self.expect(scores == list(stored["scores"].values()), f"a guest sees the scores {scores}")
         # `status` leaves the night out if reading it takes two seconds.
         shown = until(lambda: self.product.json("status", data=night.at("bert")).get("night"), "the night of a status")

@@ -27,12 +27,12 @@ impl Night {
 
     fn contenders(&self) -> Option<String> {
         let keys = self.director.tonight.results.contenders.clone()?;
-        Some(Vec::from_iter(keys).join(" "))
+        Some(names(keys).join(" "))
     }
 }
 
 fn top_up(player: &str, amount: u64) -> Action {
-    Action::TopUp { player: player.into(), amount }
+    Action::TopUp { player: id(player), amount }
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn only_the_host_ends_a_lobby_and_a_restart_does_not_reopen_it() {
     assert_eq!(night.say_back("ben"), NOTHING);
     assert_eq!(night.wait(2 * REST_MS), NOTHING);
     let plan = night.director.plan(&night.scene);
-    assert_eq!((plan.lobby, plan.arrivals), (true, ["ben".to_owned()].into()));
+    assert_eq!((plan.lobby, plan.arrivals), (true, [id("ben")].into()));
     assert_eq!(night.send(Input::StartChosen), [Action::Resume]);
     assert_eq!(night.send(Input::StartChosen), NOTHING);
     night.restart();
@@ -98,7 +98,7 @@ fn closed_night_ignores_later_goals_and_transfers() {
     night.member("anna").received = Some(70);
     night.send(Input::GoalChosen(None));
     assert_eq!(night.contenders().unwrap(), "anna");
-    assert_eq!(night.director.tonight.results.received["anna"], 20);
+    assert_eq!(night.director.tonight.results.received[&id("anna")], 20);
 
     let mut night = Night::closed([500; 3]);
     night.send(Input::GoalChosen(Some(1)));
@@ -129,7 +129,7 @@ fn equal_chips_are_paid_once_on_arrival_whatever_was_given_away() {
         night.member(player).wants_rebuy = true;
         assert_eq!(night.tick(), NOTHING, "{player} has one re-buy");
         night.member(player).bought_in += 500;
-        assert_eq!(night.tick(), [Action::DeclineRebuy(player.into())]);
+        assert_eq!(night.tick(), [Action::DeclineRebuy(id(player))]);
     }
     night.begin_in_lobby();
     night.seat("cleo");
@@ -162,7 +162,7 @@ fn transfers_after_the_close_earn_no_top_up_and_show_in_the_rematch() {
         }
         assert_eq!(night.tick(), NOTHING);
         let received = night.director.tonight.results.received.clone();
-        assert_eq!(received, [("cleo".to_owned(), 500)].into());
+        assert_eq!(received, [(id("cleo"), 500)].into());
     }
 }
 

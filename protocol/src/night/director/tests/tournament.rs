@@ -12,6 +12,7 @@ impl Night {
         }
         assert!(night.director.plan(&night.scene).lobby);
         assert_eq!(night.send(Input::StartChosen), [Action::Resume]);
+        night.table().shooter = Some(id("anna"));
         night
     }
 
@@ -25,7 +26,7 @@ impl Night {
     }
 
     fn lose_links(&mut self, players: &[&str]) -> Vec<Action> {
-        self.scene.offline = players.iter().map(|&name| name.into()).collect();
+        self.scene.offline = players.iter().map(|&name| id(name)).collect();
         self.tick()
     }
 }
@@ -37,29 +38,113 @@ fn seat_of_an_offline_player_is_freed_only_in_a_tournament_and_between_rolls() {
     night.table().is_rolling = true;
     assert_eq!(night.lose_links(&["anna"]), NOTHING);
     night.table().is_rolling = false;
-    assert_eq!(night.tick(), [Action::Unseat("anna".into())]);
-    night.table().removed.insert("anna".into());
+    assert_eq!(night.tick(), [Action::Unseat(id("anna"))]);
+    night.table().removed.insert(id("anna"));
     assert_eq!(night.tick(), NOTHING, "a later ban stays");
+}
+
+#[test]
+fn stake_of_an_offline_player_has_its_roll_and_is_waited_for_only_once() {
+    let mut night = Night::tournament();
+    night.seat("anna").has_line = true;
+    assert_eq!((night.lose_links(&["anna"]), night.wait(60_000)), (vec![], vec![]));
+    night.restart();
+    // A push leaves Don't pass up for the next come-out.
+    night.play(1);
+    assert_eq!(night.tick(), [Action::Unseat(id("anna"))]);
+}
+
+#[test]
+fn skip_and_ban_return_no_stake_before_its_come_out() {
+    let mut night = Night::tournament();
+    night.seat("anna").has_line = true;
+    assert_eq!(night.send(Input::SkipChosen(id("anna"))), NOTHING);
+    assert_eq!(night.send(Input::BanChosen(id("anna"))), NOTHING);
+    night.restart();
+    assert_eq!(names(night.director.plan(&night.scene).leaving), ["anna"]);
+    night.play(0);
+    night.table().has_point = true;
+    assert_eq!(night.tick(), [Action::Pause, Action::Ban(id("anna")), Action::Resume]);
+}
+
+#[test]
+fn bet_that_overtakes_a_skip_keeps_its_seat() {
+    for (bets, last) in [(true, &[][..]), (false, &[Action::Unseat(id("anna"))])] {
+        let mut night = Night::tournament();
+        let actions = night.director.handle(&night.scene, Input::SkipChosen(id("anna")));
+        assert_eq!(actions, Ok(vec![Action::Pause]));
+        night.seat("anna").has_line = bets;
+        night.table().is_paused = true;
+        assert_eq!(night.tick(), [last, &[Action::Resume]].concat());
+    }
+}
+
+#[test]
+fn those_who_have_left_the_lobby_are_not_entered_and_stop_nothing() {
+    let mut night = Night::new(Settings { tournament: Some(2), ..Settings::default() });
+    for member in night.scene.members.values_mut() {
+        (member.is_player, member.chips) = (true, 500);
+    }
+    assert_eq!(night.lose_links(&["anna", "ben"]), NOTHING);
+    let freed = ["anna", "ben"].map(|name| Action::Unseat(id(name)));
+    assert_eq!(night.send(Input::StartChosen), [&[Action::Resume][..], &freed].concat());
+    let tournament = night.director.tournament().unwrap();
+    assert_eq!(PLAYERS.map(|name| tournament.is_excluded(&id(name))), [true, true, false]);
+}
+
+#[test]
+fn tournament_needs_a_table_of_its_own_with_the_limits() {
+    let mut night = Night::new(Settings::default());
+    let refusal = night.director.handle(&night.scene, Input::TournamentChosen(Some(2)));
+    assert_eq!(refusal, Err(ChoiceError::OtherTable));
+    for (table_id, rules) in [(0, fair_table().rules), (1, Rules::default())] {
+        let mut night = Night::tournament();
+        (night.scene.started_ms, night.scene.table_id) = (2_000, table_id);
+        night.table().rules = rules;
+        night.tick();
+        assert_eq!(night.director.tournament(), None);
+    }
+}
+
+#[test]
+fn single_entrant_wins_nothing() {
+    let mut night = Night::tournament();
+    night.play(6).scores.insert(id("anna"), Score::default());
+    assert_eq!(night.tick(), [Action::Close]);
+    assert_eq!(night.director.plan(&night.scene).wins, [].into());
+}
+
+#[test]
+fn colours_stay_for_the_night_and_for_the_rematch() {
+    let mut night = Night::tournament();
+    *night.member("abe") = *night.member("anna");
+    night.scene.members.remove(&id("ben"));
+    night.tick();
+    let colours =
+        |night: &Night| Vec::from_iter(night.director.plan(&night.scene).colours.into_values());
+    assert_eq!(colours(&night), [3, 0, 1, 2]);
+    begin_next_night(&mut night);
+    assert_eq!(colours(&night), [3, 0, 2]);
 }
 
 #[test]
 fn crash_between_removal_and_readmission_bars_nobody() {
     let mut night = Night::tournament();
-    night.scene.offline.insert("anna".into());
+    night.scene.offline.insert(id("anna"));
     night.director.handle(&night.scene, Input::Tick).unwrap();
-    night.table().seats.remove("anna");
-    night.table().removed.insert("anna".into());
+    night.table().seats.remove(&id("anna"));
+    night.table().removed.insert(id("anna"));
     night.restart();
-    assert_eq!(night.tick(), [Action::Readmit("anna".into())]);
+    assert_eq!(night.tick(), [Action::Readmit(id("anna"))]);
 }
 
 #[test]
 fn restart_still_expects_a_page_whose_seat_was_freed() {
     let mut night = Night::tournament();
     night.lose_links(&["anna"]);
-    assert!(!night.table().seats.contains_key("anna"));
+    assert!(!night.table().seats.contains_key(&id("anna")));
     night.restart();
-    assert_eq!(*night.director.pages(), PLAYERS.map(String::from).into());
+    assert_eq!(night.director.pages, PLAYERS.map(id).into());
 }
 
 #[test]
@@ -68,7 +153,7 @@ fn table_rests_while_only_bots_are_connected() {
     night.seat("bot");
     assert_eq!(night.lose_links(&PLAYERS), [Action::Pause]);
     assert_eq!(night.hold(), Some(HoldKind::Rest));
-    assert_eq!(night.lose_links(&["ben"]), [Action::Resume, Action::Unseat("ben".into())]);
+    assert_eq!(night.lose_links(&["ben"]), [Action::Resume, Action::Unseat(id("ben"))]);
 }
 
 #[test]
@@ -79,7 +164,7 @@ fn restart_does_not_end_the_rest_of_a_tournament() {
     night.restart();
     let mut presence = Presence::of(&night.director, Time::ZERO);
     let mut link = |night: &mut Night, players: &[&str]| {
-        let linked = players.iter().map(|&name| (name.into(), None)).collect();
+        let linked = players.iter().map(|&name| (id(name), None)).collect();
         night.scene.offline = presence.update(&night.scene, &linked, Time::ZERO);
         night.tick()
     };
@@ -91,15 +176,15 @@ fn restart_does_not_end_the_rest_of_a_tournament() {
 fn broke_player_gets_each_stake_but_giving_chips_away_earns_no_more() {
     let mut night = Night::tournament();
     let rich = Score { score: 500, ..Score::default() };
-    night.play(2).scores = [("anna".into(), Score::default()), ("ben".into(), rich)].into();
+    night.play(2).scores = [(id("anna"), Score::default()), (id("ben"), rich)].into();
     night.member("ben").chips = 0;
-    let top_up = |amount| vec![Action::TopUp { player: "anna".into(), amount }];
+    let top_up = |amount| vec![Action::TopUp { player: id("anna"), amount }];
     for expected in [top_up(25), top_up(20), Vec::new()] {
         night.member("anna").chips = 0;
         assert_eq!(night.tick(), expected);
     }
     night.member("anna").wants_rebuy = true;
-    assert_eq!(night.tick(), [Action::DeclineRebuy("anna".into())]);
+    assert_eq!(night.tick(), [Action::DeclineRebuy(id("anna"))]);
 }
 
 #[test]
@@ -129,10 +214,10 @@ fn only_invited_members_have_a_score_and_a_new_link_changes_no_terms() {
     let mut night = Night::tournament();
     night.scene.link_buy_in = 2_000;
     assert_eq!(night.tick(), NOTHING);
-    night.play(1).scores = ["anna", "stranger"].map(|key| (key.into(), Score::default())).into();
+    night.play(1).scores = ["anna", "stranger"].map(|key| (id(key), Score::default())).into();
     night.tick();
     let Tournament { chips, scores, .. } = night.director.tournament().unwrap();
-    assert_eq!((*chips, Vec::from_iter(scores.keys().cloned())), (500, vec!["anna".to_owned()]));
+    assert_eq!((*chips, Vec::from_iter(scores.keys().copied())), (500, vec![id("anna")]));
 }
 
 #[test]
@@ -141,7 +226,7 @@ fn restore_that_undoes_a_roll_starts_the_scores_again() {
     night.play(1);
     night.play(2);
     night.table().round -= 1;
-    assert_eq!(night.director.wanted_roll(&night.scene), Some((TableId(0), FIRST_ROUND)));
+    assert_eq!(night.director.wanted_roll(&night.scene), Some((TableId(0), 1)));
     assert_eq!(night.director.tournament().unwrap().played, 0);
 }
 
@@ -182,7 +267,7 @@ fn betting_time_restarts_only_for_a_page_that_has_never_bet_and_is_there() {
         |night| night.member("anna").is_player = false,
         |night| night.table().has_point = true,
         |night| night.table().rules.window_ms = 1_000,
-        |night| _ = night.play(1).scores.insert("anna".into(), Score::default()),
+        |night| _ = night.play(1).scores.insert(id("anna"), Score::default()),
     ];
     for (index, change) in cases.into_iter().enumerate() {
         let mut night = anna_reads();
@@ -211,7 +296,7 @@ fn page_that_reloads_does_not_cost_a_reader_the_restart() {
 
 #[test]
 fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays() {
-    for (input, expected) in [(Input::Tick, &[Action::Resume][..]), (Input::HostPaused, &[])] {
+    for (is_hosts, expected) in [(false, &[Action::Resume][..]), (true, &[])] {
         let mut night = anna_reads();
         night.scene.now_ms += 15_000;
         let actions = night.director.handle(&night.scene, Input::Tick).unwrap();
@@ -220,7 +305,7 @@ fn crash_during_a_restart_of_the_betting_time_resumes_but_the_hosts_pause_stays(
         // Resuming restarts the betting time.
         night.table().betting_ends_ms = Some(night.scene.now_ms + 20_000);
         night.restart();
-        assert_eq!(night.send(input), expected);
+        assert_eq!(if is_hosts { night.note_host_pause() } else { night.tick() }, expected);
     }
 }
 
@@ -240,13 +325,15 @@ fn pause_of_a_restart_that_arrives_after_a_crash_is_resumed() {
 fn restart_undoes_no_pause_that_is_on_its_way() {
     let mut night = anna_reads();
     night.scene.now_ms += 15_000;
-    assert_eq!([night.send(Input::HostPaused), night.wait(1_000)], [NOTHING, NOTHING]);
+    assert_eq!([night.note_host_pause(), night.wait(1_000)], [NOTHING, NOTHING]);
 
     let mut night = anna_reads();
     night.scene.now_ms += 15_000;
     assert_eq!(night.ask_for_break("ben"), [Action::Pause]);
 
     let mut night = Night::new(Settings::default());
+    *night.table() = Table { seats: night.table().seats.clone(), ..fair_table() };
+    night.director.tonight.first_round = 1;
     night.member("anna").is_player = true;
     night.table().betting_ends_ms = Some(night.scene.now_ms + 20_000);
     night.scene.now_ms += 15_000;
@@ -267,13 +354,14 @@ fn long_betting_time_is_not_restarted_beyond_the_limit() {
 /// Ends the tournament with these scores of Anna and Ben.
 fn finish(night: &mut Night, scores: [i64; 2]) {
     let results = scores.map(|score| Score { score, ..Score::default() });
-    night.play(6).scores = ["anna", "ben"].map(String::from).into_iter().zip(results).collect();
+    night.play(6).scores = ["anna", "ben"].map(id).into_iter().zip(results).collect();
     assert_eq!(night.tick(), [Action::Close]);
 }
 
 fn begin_next_night(night: &mut Night) {
     night.scene.started_ms += 1;
-    night.scene.table = Some(Table { round: 1, ..Table::default() });
+    night.scene.table_id += 1;
+    night.scene.table = Some(fair_table());
     night.tick();
 }
 
@@ -286,9 +374,9 @@ fn wins_add_up_across_nights_and_the_latest_winner_holds_the_crown() {
         night.restart();
     }
     let plan = night.director.plan(&night.scene);
-    assert_eq!(plan.wins, [("anna".into(), 1), ("ben".into(), 3)].into());
-    assert_eq!(plan.holders, ["ben".into()].into());
-    night.scene.members.remove("ben");
+    assert_eq!(plan.wins, [(id("anna"), 1), (id("ben"), 3)].into());
+    assert_eq!(plan.holders, [id("ben")].into());
+    night.scene.members.remove(&id("ben"));
     let plan = night.director.plan(&night.scene);
     assert_eq!((plan.wins.len(), plan.holders.len()), (1, 0), "a forgotten member is not shown");
 }
@@ -297,10 +385,10 @@ fn wins_add_up_across_nights_and_the_latest_winner_holds_the_crown() {
 fn only_a_player_of_the_closed_tournament_can_ask_for_a_rematch() {
     let mut night = Night::tournament();
     let ask = |night: &mut Night, player: &str| {
-        assert_eq!(night.send(Input::RematchRequested(player.into())), NOTHING);
-        Vec::from_iter(night.director.plan(&night.scene).rematch)
+        assert_eq!(night.send(Input::RematchRequested(id(player))), NOTHING);
+        names(night.director.plan(&night.scene).rematch)
     };
-    night.play(1).scores.insert("anna".into(), Score::default());
+    night.play(1).scores.insert(id("anna"), Score::default());
     assert_eq!(ask(&mut night, "anna"), [""; 0], "the table is open");
     finish(&mut night, [600, 400]);
     assert_eq!(ask(&mut night, "cleo"), [""; 0]);

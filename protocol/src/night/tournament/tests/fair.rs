@@ -116,8 +116,9 @@ proptest! {
             prop_assert!(lowered.max <= before.max && lowered.max_win <= before.max_win);
             (lowered.max, lowered.max_win) = (before.max, before.max_win);
         }
-        let Rules { odds, dont_odds, max_bets, .. } = rules;
-        prop_assert_eq!(Rules { odds, dont_odds, max_bets, ..fair }, rules);
+        let Rules { odds, dont_odds, max_bets, shooter_ms, .. } = rules;
+        prop_assert!(fair.shooter_ms <= shooter_ms);
+        prop_assert_eq!(Rules { odds, dont_odds, max_bets, shooter_ms, ..fair }, rules);
     }
 
     #[test]
@@ -338,7 +339,7 @@ const RIVALS: [Rival; 11] = [
 
 struct Entrant {
     player: u8,
-    key: String,
+    key: PeerId,
     plan: Plan,
 }
 
@@ -413,7 +414,7 @@ impl Contest<'_> {
         assert_eq!((rows[0].place, rows[1].place), (Some(1), Some(2)));
         let winner = self.entrants.iter().position(|entrant| entrant.key == rows[0].key).unwrap();
         self.wins[winner.min(WAYS.len())] += 1;
-        let earlier = |key: &String| before_last_round.scores[key].score;
+        let earlier = |key: &PeerId| before_last_round.scores[key].score;
         let has_trailed = own.scores.keys().any(|other| earlier(other) > earlier(&rows[0].key));
         self.new_leaders += u32::from(has_trailed);
     }

@@ -61,7 +61,7 @@ fn awards_differ_where_they_can_and_state_what_happened() {
     }
     let awards = story.awards(&game.tournament);
     assert_eq!(
-        Vec::from_iter(awards.iter().map(|award| (award.key.clone(), award.describe()))),
+        Vec::from_iter(awards.iter().map(|award| (award.key, award.describe()))),
         [
             (key(1), "Big win: 50 on one roll".into()),
             (key(2), "Comeback: climbed 75 from a low".into()),

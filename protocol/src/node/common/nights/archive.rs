@@ -9,7 +9,7 @@ use crate::identity::PeerId;
 use crate::night::{Dossier, NightId};
 use crate::time::BlockTime;
 
-/// The size limit of the dossiers that are kept: over ten thousand usual tournaments. Above it, the
+/// The size limit of the dossiers that are kept: about four thousand usual nights. Above it, the
 /// oldest night of the largest game gives way, and the node's own game last.
 const MAX_BYTES: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
 /// The number of nights that are held of a game that only peers follow.

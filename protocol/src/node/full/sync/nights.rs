@@ -1,13 +1,17 @@
 //! The full node's side of the [exchange of night records](crate::node::common::nights).
 
+use alloc::collections::BTreeMap;
+
 use crate::event::{Fault, LinkId};
-use crate::identity::SignatureError;
+use crate::identity::{PeerId, SignatureError};
 use crate::mesh::Lane;
+use crate::night::director::Scene;
+use crate::night::host::Sight;
 use crate::night::{Dossier, NightId, Record};
 use crate::node::common::extension::{Extension, NIGHT_RECORDS};
 use crate::node::common::nights::NightMessage;
 use crate::node::full::Node;
-use crate::time::Time;
+use crate::time::{BlockTime, Time};
 
 /// The work charged for checking a record's signature.
 const SIGNATURE_COST: u64 = 2;
@@ -24,6 +28,15 @@ impl Node {
     /// Returns the verified records of a night.
     pub fn night_records(&self, night: NightId) -> Option<&Dossier> {
         self.sync.nights.dossier(night)
+    }
+
+    /// Reads the game of `host` for its machine, at the wall clock `now_ms`. The driver adds the links,
+    /// whether it has pending transactions, and the scene's `bots` and `lead_ms`.
+    pub fn night_sight(&self, host: PeerId, now_ms: u64) -> Option<Sight> {
+        let scene = Scene { now_ms, ..Scene::of(self.state(), self.header().time, host)? };
+        let night = NightId { host, started: BlockTime(scene.started_ms) };
+        let records = self.night_records(night).cloned();
+        Some(Sight { scene, records, links: BTreeMap::new(), has_pending: false })
     }
 
     /// Lists the records of all games that the driver has followed. It should store them, and

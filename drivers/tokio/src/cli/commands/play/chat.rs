@@ -1,8 +1,6 @@
 //! `chat`: messages at a table or with a peer.
 
-use bitcraps_host::api::{
-    CauseCode, ChatLine, ChatRequest, EventView, LineView, has_notice_tag, parse_peer, table_named,
-};
+use bitcraps_host::api::{CauseCode, ChatRequest, EventView, LineView, parse_peer, table_named};
 use bitcraps_tokio::api_client::{Client, Events};
 use tokio::signal::ctrl_c;
 
@@ -29,21 +27,13 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
     // Subscribe before sending, so that no event is missed.
     let mut events = client.events().await?;
     if text.is_empty() || follow {
-        let lines = client.chat_lines(room.table(), room.peer()).await?.lines;
+        let lines = client.lines_of(room.table(), room.peer()).await?.lines;
         show(client, &room, &lines, &own, output).await?;
     }
     if !text.is_empty() {
         let (table, peer) = (room.table(), room.peer().map(Into::into));
         let request = ChatRequest { table, peer, text: text.join(" ") };
         let sent = client.chat(&request).await?;
-        if let Some(table) = table.filter(|_| has_notice_tag(&request.text))
-            && client.table(table).await.is_ok_and(|table| table.owner == own)
-        {
-            aside(
-                "warning: at your own table, a line that starts with `[word] ` counts as a notice, \
-                 which programs may hide. Omit the brackets to talk to people",
-            );
-        }
         if room.peer().is_some() && !no_wait && !follow {
             return delivered(&mut events, &sent.id, output).await;
         }
@@ -88,24 +78,23 @@ impl Room {
 async fn show(
     client: &Client,
     room: &Room,
-    lines: &[ChatLine],
+    lines: &[LineView],
     own: &str,
     output: Output,
 ) -> anyhow::Result<()> {
-    let labels = Labels::fetch(client, lines.iter().map(|it| &it.line.from)).await;
+    let labels = Labels::fetch(client, lines.iter().map(|it| &it.from)).await;
     // A program gets every message as it was sent.
     let host = match room.table().filter(|_| output.is_screen()) {
         Some(table) => client.table(table).await.ok().map(|table| table.owner),
         None => None,
     };
-    lines.iter().try_for_each(|marked| {
-        let line = &marked.line;
+    lines.iter().try_for_each(|line| {
         let from = if line.from == own { "you" } else { labels.of(&line.from) };
         let shown = match &host {
             Some(host) => chat::shown(line, from, host),
             None => Some((from.to_owned(), plain(&line.text))),
         };
-        shown.map_or(Ok(()), |(from, text)| output.answer(marked, || format!("{from}: {text}")))
+        shown.map_or(Ok(()), |(from, text)| output.answer(line, || format!("{from}: {text}")))
     })
 }
 
@@ -145,8 +134,7 @@ async fn follow(
     while let Some(event) = events.next().await? {
         if let EventView::Said { table, peer, from, at_ms, text } = event {
             if table == room.table() && peer == account {
-                let line = ChatLine::new(LineView { from, at_ms, text }, events.last_is_notice());
-                show(client, room, &[line], own, output).await?;
+                show(client, room, &[LineView { from, at_ms, text }], own, output).await?;
             }
         } else if let EventView::Undelivered { to, .. } = event {
             if Some(to) == account {

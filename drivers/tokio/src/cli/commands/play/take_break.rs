@@ -55,7 +55,7 @@ pub(crate) async fn run(session: &Session, arguments: Break) -> anyhow::Result<(
                 false => "play continues".into(),
             });
         }
-        // A player who has just sat down learns it only from the host's reply.
+        // The host's record may have arrived only now.
         if wants_pause && are_breaks_off(&client.game(&game.host.peer).await?) {
             bail!(refusal(CauseCode::BREAKS_OFF, NO_BREAKS));
         }

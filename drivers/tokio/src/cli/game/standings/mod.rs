@@ -2,14 +2,8 @@
 
 pub(crate) mod stored;
 
-use std::collections::BTreeSet;
-use std::ops::Range;
-use std::time::Duration;
-
-use bitcraps_host::api::{GameView, HistoryQuery, RankView, StandingsView, parse_peer};
-use bitcraps_tokio::api_client::Client;
+use bitcraps_host::api::{GameView, RankView, StandingsView};
 use ratatui::text::Span;
-use tokio::time::timeout;
 
 use super::{honours, scores, tournament};
 use crate::cli::output::{grouped, signed};
@@ -18,10 +12,10 @@ use crate::cli::output::{grouped, signed};
 const HOST: &str = "host";
 /// The shortest label of an account without a name.
 const KEY_DIGITS: usize = 8;
-/// The time limit for searching the history, which a node may still be indexing.
-const HISTORY_TIMEOUT: Duration = Duration::from_secs(5);
 const EQUAL_CHIPS: &str =
-    "Everybody was topped up to equal chips; buy-ins are only what the host added.";
+    "The host tops players up to equal chips; buy-ins are only what it has added.";
+const SCORED: &str =
+    "Every score began level, whatever the chips; buy-ins are only what the host added.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Period {
@@ -35,31 +29,6 @@ pub(crate) fn verdict(game: &GameView, period: Period) -> Vec<String> {
         Period::Tonight => [honours::awards(game), scores::lines(game)].concat(),
         Period::Overall => Vec::from_iter(honours::wins(game).map(|wins| format!("Wins: {wins}."))),
     }
-}
-
-/// Returns those of `players` who had a bet decided at `table` in a period, as far as the node's
-/// history shows it in time. A light node has none.
-pub(crate) async fn bettors(
-    client: &Client,
-    table: u32,
-    period_ms: Range<u64>,
-    players: Vec<String>,
-) -> BTreeSet<String> {
-    let mut bettors = BTreeSet::new();
-    let search = async {
-        for key in players {
-            let (table, since, player) =
-                (Some(table), Some(period_ms.start), parse_peer(&key).ok());
-            let query = HistoryQuery { table, since, player, last: None };
-            let Ok(history) = client.history(&query).await else { return };
-            let mut entries = history.account.entries.iter();
-            if entries.any(|entry| !entry.bets.is_empty() && entry.time_ms < period_ms.end) {
-                bettors.insert(key);
-            }
-        }
-    };
-    let _ = timeout(HISTORY_TIMEOUT, search).await;
-    bettors
 }
 
 impl Period {
@@ -92,7 +61,7 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     let view = period.of(game);
     let mut rows =
         vec![["#", "player", "buy-ins", "chips", "net", "score", "missed", ""].map(str::to_owned)];
-    for row in &ranking(game, period) {
+    for row in view.shown() {
         let name = name(game, row);
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
             (true, _) if name == HOST => "",
@@ -142,27 +111,19 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
         };
         format!("{rank:>ranks$}  {name}{gap}  {numbers}  {notes}").trim_end().to_owned()
     };
-    let is_level =
-        is_scored(view) || game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
-    let note = (is_level && period == Period::Tonight).then(|| EQUAL_CHIPS.to_owned());
+    let has_equal_chips = game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
+    let note = match period {
+        Period::Tonight if is_scored(view) => Some(SCORED.to_owned()),
+        Period::Tonight if has_equal_chips && game.tournament().is_none() => {
+            Some(EQUAL_CHIPS.to_owned())
+        }
+        Period::Tonight | Period::Overall => None,
+    };
     rows.iter().map(line).chain(note).collect()
 }
 
 pub(crate) fn is_scored(view: &StandingsView) -> bool {
     view.players.iter().any(|row| row.score.is_some())
-}
-
-/// Lists those who can win first, and omits a host who has neither bought in nor bet.
-pub(crate) fn ranking(game: &GameView, period: Period) -> Vec<RankView> {
-    // Older nodes report no places.
-    let mut game = game.clone();
-    game.rank_players();
-    let mut rows = period.of(&game).players.clone();
-    rows.retain(|row| {
-        row.player != game.host || row.has_bet || row.bought_in > 0 || row.on_table > 0
-    });
-    rows.sort_by_key(|row| row.place.is_none());
-    rows
 }
 
 pub(crate) fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
@@ -174,7 +135,8 @@ pub(crate) fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::api::night::NightResults;
+    use bitcraps_host::api::night::{NightResults, NightView};
+    use bitcraps_protocol::identity::PeerId;
     use serde_json::json;
 
     use super::*;
@@ -184,8 +146,16 @@ mod tests {
     /// A label, buy-ins and net winnings.
     type Row = (&'static str, u64, i64);
 
+    /// Returns a key that starts with the label.
+    fn key(label: &str) -> PeerId {
+        let digits = format!("{label:0<64}").parse();
+        digits.unwrap_or_else(|_| {
+            PeerId(std::array::from_fn(|index| *label.as_bytes().get(index).unwrap_or(&0)))
+        })
+    }
+
     pub(super) fn game(tonight: &[Row], overall: &[Row]) -> GameView {
-        let person = |label: &str| json!({"peer": format!("{label}00"), "called": label});
+        let person = |label: &str| json!({"peer": key(label), "called": label});
         let standings = |rows: &[Row]| {
             let players = rows.iter().zip(1..).map(|((label, bought_in, net), rank)| {
                 json!({"rank": rank, "player": person(label), "bought_in": bought_in, "chips": 7,
@@ -201,7 +171,9 @@ mod tests {
             "started_ms": 0, "buy_in": 500, "invitation": null, "waiting": [], "rebuys": [],
             "tonight": standings(tonight), "overall": standings(overall),
         });
-        serde_json::from_value(view).unwrap()
+        let mut game: GameView = serde_json::from_value(view).unwrap();
+        game.rank(&NightResults::default(), &NightResults::default());
+        game
     }
 
     fn ranked(game: &GameView, period: Period) -> Vec<String> {
@@ -231,9 +203,10 @@ mod tests {
     fn latecomer_has_no_place_tonight_and_received_chips_follow_the_released_columns() {
         let rows = [("ben", 500, -1), ("maya", 500, -101)];
         let mut game = game(&rows, &rows);
-        let contenders = Some(["maya00".to_owned()].into());
-        let received = [("maya00".to_owned(), 499)].into();
-        game.apply(&NightResults { contenders, received, ..NightResults::default() });
+        let contenders = Some([key("maya")].into());
+        let received = [(key("maya"), 499)].into();
+        let results = NightResults { contenders, received, ..NightResults::default() };
+        game.apply(NightView { results, ..NightView::default() });
         assert_eq!(
             ranked(&game, Period::Tonight),
             ["1 maya 500 7 -101 received 499", "- ben 500 7 -1 late"]
@@ -245,13 +218,11 @@ mod tests {
     fn breaking_even_wins_only_with_a_bet_and_a_closed_night_takes_no_latecomers() {
         let rows = [("anna", 500, 0), ("ben", 500, 0), ("late", 500, 0), ("maya", 1_000, -5)];
         let mut game = game(&rows, &rows);
-        let closed = ["anna00", "ben00", "maya00"].map(|key| (key.to_owned(), 500));
-        let bettors = ["ben00".to_owned()].into();
-        game.apply(&NightResults {
-            bettors,
-            closed: Some(closed.into()),
-            ..NightResults::default()
-        });
+        let closed = ["anna", "ben", "maya"].map(|label| (key(label), 500));
+        let bettors = [key("ben")].into();
+        let results =
+            NightResults { bettors, closed: Some(closed.into()), ..NightResults::default() };
+        game.apply(NightView { results, ..NightView::default() });
         let tonight = ["1 ben 500 7 0", "2 maya 500 7 -5", "- anna 500 7 0"];
         assert_eq!(ranked(&game, Period::Tonight), tonight);
         let ranks = game.tonight.players.iter().map(|row| (row.rank, row.place));

@@ -1,8 +1,7 @@
 //! Standings from the journal: those of earlier nights, and those of a node that is not running.
 
-use std::cmp::Reverse;
-
 use bitcraps_host::api::names::Directory;
+use bitcraps_host::api::night::NightResults;
 use bitcraps_host::api::{self, GameView, RankView, StandingsView};
 use bitcraps_host::launch::successor::{LastFinal, last_final};
 use bitcraps_host::{Identity, journal, night_starts};
@@ -30,6 +29,22 @@ pub(crate) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Opt
         None => api::parse_peer(&default_host(&api::list_games(&state, own)?, &own.to_string())?)?,
     };
     Ok(Some(api::find_game(&state, host, header.time)?))
+}
+
+/// Names the players whom the host has forgotten, and adds their chips as of the last stored block.
+pub(crate) fn describe_forgotten(data_dir: &DataDir, games: &mut [GameView]) -> anyhow::Result<()> {
+    let rows = games.iter_mut().flat_map(|game| &mut game.tonight.players);
+    let rows = Vec::from_iter(rows.filter(|row| row.last_night.is_none()));
+    if !rows.is_empty()
+        && let Some(LastFinal { state, .. }) = last_final(data_dir, &data_dir.genesis()?)?
+    {
+        let names = Directory::of(&state);
+        for row in rows {
+            row.player.called = names.label(&row.player.key());
+            row.chips = state.account(&row.player.key()).unwrap_or_default().balance.0;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the game at the end of each earlier night that the journal has, oldest first. Only
@@ -69,12 +84,11 @@ fn complete(mut night: GameView, next: &GameView) -> GameView {
             rows.push(completed);
         }
     }
-    rows.sort_by_key(|row| Reverse(row.net));
     let players: i128 = rows.iter().map(|row| row.net).sum();
     night.tonight.bank_net +=
         next.overall.bank_net - night.overall.bank_net - next.tonight.bank_net;
     night.tonight.others_net = -players - night.tonight.bank_net;
-    night.rank_players();
+    night.rank(&NightResults::default(), &NightResults::default());
     night
 }
 
@@ -89,8 +103,7 @@ mod tests {
         // Ben wins 20 and Cleo joins; then the night starts, and Anna gets a re-buy.
         let overall = [("anna", 1_000, 40), ("ben", 0, 25), ("cleo", 500, 0)];
         let after = game(&[("anna", 100, 0)], &overall);
-        let mut expected = game(&[("ben", 0, 25), ("anna", 500, 10), ("cleo", 500, 0)], &[]);
-        expected.rank_players();
+        let expected = game(&[("ben", 0, 25), ("anna", 500, 10), ("cleo", 500, 0)], &[]);
         assert_eq!(complete(before, &after).tonight, expected.tonight);
     }
 }

@@ -9,6 +9,7 @@ mod record;
 mod renewal;
 mod restart;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
@@ -22,8 +23,10 @@ use bitcraps_host::host_options;
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::{Director, Lobby, Settings as NightOptions};
-use bitcraps_protocol::night::fair_rules;
+use bitcraps_protocol::night::has_fair_limits;
+use bitcraps_protocol::night::host::NextNight;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
@@ -71,14 +74,8 @@ pub(crate) struct Night {
     pub(crate) is_new: bool,
 }
 
-/// The keys that are barred from a table or its chat, which a rematch keeps.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Bans {
-    pub(crate) removed: Vec<String>,
-    pub(crate) muted: Vec<String>,
-}
-
 /// The terms on which a running `host` begins another night.
+#[derive(Clone)]
 pub(crate) struct Rematch<'a> {
     pub(crate) host: &'a Host,
     /// The table's name.
@@ -157,7 +154,9 @@ impl Night {
         if is_new {
             // A table closes a day after its last roll, which could be during the lobby.
             let has_lobby = host.lobby || host.tournament.is_some();
-            let may_reuse = !lacks_rules && !has_lobby && !is_limited;
+            let was_tournament = game.is_some_and(|game| knows_night(&director, game))
+                && director.tournament().is_some();
+            let may_reuse = !lacks_rules && !has_lobby && !is_limited && !was_tournament;
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             if has_lobby {
                 pause_for_lobby(client, table).await?;
@@ -195,14 +194,8 @@ impl Night {
 
 impl Rematch<'_> {
     /// Begins a night after the game's table has closed. The link keeps its terms, and the new
-    /// table gets the `bans` of the old one.
-    pub(crate) async fn start(
-        &self,
-        client: &Client,
-        bans: &Bans,
-        lobby: bool,
-        is_tournament: bool,
-    ) -> anyhow::Result<()> {
+    /// table gets the bans of the old one.
+    pub(crate) async fn start(&self, client: &Client, next: &NextNight) -> anyhow::Result<()> {
         let own = client.status().await?.peer;
         let game = client.game(&own).await?;
         let previous = game.invitation.as_ref();
@@ -211,13 +204,14 @@ impl Rematch<'_> {
         // An attempt that failed may have left a table.
         let current = current_table(client, &own, self.name, Some(&game)).await?;
         let current = current.filter(|table| table.bets.is_empty());
-        let chips = is_tournament.then(|| game.buy_in.max(link.buy_in));
+        let chips = next.is_tournament.then(|| game.buy_in.max(link.buy_in));
         let plan = |funds| Ok(Plan::new(self.host, &link, &self.rules, funds)?.limited(chips));
-        let table = prepare_table(client, &own, current, !is_tournament, self.name, plan).await?;
-        if lobby || self.host.lobby {
+        let table =
+            prepare_table(client, &own, current, !next.is_tournament, self.name, plan).await?;
+        if next.has_lobby {
             pause_for_lobby(client, table).await?;
         }
-        ban(client, table, bans).await?;
+        ban(client, table, &next.removed, &next.muted).await?;
         execute(client, OperationRequest::StartNight { table, buy_in: game.buy_in }).await?;
         if previous.is_some_and(|link| !link.revoked) {
             renew_link(client, &GroupRenewal::default()).await.context("cannot renew the link")?;
@@ -227,12 +221,6 @@ impl Rematch<'_> {
         }
         Ok(())
     }
-}
-
-/// Closes a table that has had no roll, which returns its bets.
-pub(super) async fn close_unplayed(client: &Client, table: u32) -> anyhow::Result<()> {
-    execute(client, OperationRequest::CloseTable { table }).await?;
-    wait_for_bets(client, table).await
 }
 
 /// Returns the options of `host` that the [`Director`] applies.
@@ -261,7 +249,7 @@ fn has_limits(
         return director.tournament().is_some_and(|tournament| tournament.is_fair);
     }
     let chips = link.buy_in.max(game.map_or(0, |game| game.buy_in));
-    fair_rules(table.rules.clone(), chips) == table.rules
+    has_fair_limits(&table.rules, chips)
 }
 
 /// Describes the night at `table`, apart from its options and house rules.
@@ -307,7 +295,7 @@ async fn pause_for_lobby(client: &Client, table: u32) -> anyhow::Result<()> {
     let deadline = Instant::now() + PROGRESS_INTERVAL;
     while client.table(table).await?.rolling {
         if Instant::now() >= deadline {
-            aside("warning: a roll from before the lobby is not settled yet, and will count");
+            aside("warning: a roll from before the lobby is not settled yet");
             break;
         }
         sleep(POLL_INTERVAL).await;
@@ -516,8 +504,8 @@ async fn prepare_table(
     let table = execute(client, open).await?.context("the node did not report the new table")?;
     // The host has not closed the old table, and expects its bans to last.
     if let Some(game) = game.filter(|game| current.is_some_and(|old| old.id == game.table)) {
-        let keys = |players: Vec<PersonView>| players.into_iter().map(|it| it.peer).collect();
-        ban(client, table, &Bans { removed: keys(game.removed), muted: keys(game.muted) }).await?;
+        let keys = |players: &[PersonView]| players.iter().map(PersonView::key).collect();
+        ban(client, table, &keys(&game.removed), &keys(&game.muted)).await?;
     }
     Ok(table)
 }
@@ -538,11 +526,16 @@ async fn funds(
     Ok(Funds { free: client.account(own).await?.balance.saturating_add(banks), escrow })
 }
 
-async fn ban(client: &Client, table: u32, bans: &Bans) -> anyhow::Result<()> {
-    for player in bans.removed.iter().cloned() {
+async fn ban(
+    client: &Client,
+    table: u32,
+    removed: &BTreeSet<PeerId>,
+    muted: &BTreeSet<PeerId>,
+) -> anyhow::Result<()> {
+    for player in removed.iter().map(PeerId::to_string) {
         execute(client, OperationRequest::Remove { table, player }).await?;
     }
-    for player in bans.muted.iter().cloned() {
+    for player in muted.iter().map(PeerId::to_string) {
         execute(client, OperationRequest::Mute { table, player }).await?;
     }
     Ok(())

@@ -3,34 +3,43 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::night::STOPPED;
-use bitcraps_host::api::{LineView, StatusView};
+use bitcraps_host::api::{StatusView, night_records};
 use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::data_dir::DataDir;
 use tokio::sync::mpsc::Sender;
+use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::Update;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A block that is this much later than the notice shows that play has gone on.
+/// A block that is this much later than the stop shows that play has gone on.
 const STOPPING_MS: u64 = 10_000;
+/// The number of polls after the host's link has closed within which the node stores its last record.
+const RECORD_POLLS: u8 = 10;
 
 /// Reports every stop and return of the table's owner.
 pub(super) async fn watch(client: Client, table: u32, updates: Sender<Update>) {
     let mut owner = None;
-    let mut was_stopped = false;
+    let (mut was_stopped, mut stopped_ms, mut polls) = (false, None, 0);
     loop {
         if owner.is_none() {
             owner = client.table(table).await.ok().map(|table| table.owner);
         }
         // The table's feed reports connection errors.
         if let Some(owner) = &owner
-            && let Ok(chat) = client.lines_of(Some(table), None).await
             && let Ok(status) = client.status().await
-            && has_stopped(owner, &chat.lines, &status) != was_stopped
         {
-            was_stopped = !was_stopped;
-            if updates.send(Update::HostStopped(was_stopped)).await.is_err() {
+            if !is_missed(owner, &status) {
+                (stopped_ms, polls) = (None, 0);
+            } else if stopped_ms.is_none() && polls < RECORD_POLLS {
+                (stopped_ms, polls) = (signed_stop(&client, owner, table).await, polls + 1);
+            }
+            let has_stopped =
+                stopped_ms.is_some_and(|at| status.time_ms < at.saturating_add(STOPPING_MS));
+            if std::mem::replace(&mut was_stopped, has_stopped) != has_stopped
+                && updates.send(Update::HostStopped(has_stopped)).await.is_err()
+            {
                 return;
             }
         }
@@ -38,12 +47,17 @@ pub(super) async fn watch(client: Client, table: u32, updates: Sender<Update>) {
     }
 }
 
-fn has_stopped(host: &str, chat: &[LineView], status: &StatusView) -> bool {
-    let notice = chat.iter().rfind(|line| line.from == host && line.text == STOPPED);
+/// Whether play needs the host, which is not connected. Other validators may play on without it.
+fn is_missed(host: &str, status: &StatusView) -> bool {
     let is_connected = status.peer == host || status.peers.iter().any(|it| it.peer == host);
-    // Other validators may play on without the host.
-    let is_needed = status.quorum == status.validators || status.peers.is_empty();
-    notice.is_some_and(|line| status.time_ms < line.at_ms.saturating_add(STOPPING_MS))
-        && is_needed
-        && !is_connected
+    !is_connected && (status.quorum == status.validators || status.peers.is_empty())
+}
+
+/// Returns the block time at which the host has stopped, if its latest record of the table says so.
+async fn signed_stop(client: &Client, host: &str, table: u32) -> Option<u64> {
+    let data_dir = DataDir::new(client.data_dir());
+    let nights = spawn_blocking(move || night_records::load(&data_dir)).await.ok()?.ok()?;
+    let mut records = nights.iter().rev().map(|night| night.dossier.latest());
+    let record = records.find(|own| own.table.0 == table && own.night.host.to_string() == host)?;
+    record.view.as_ref()?.plan.stopped_ms
 }

@@ -83,7 +83,7 @@ impl Autoplay {
         }
         let (table, round) = (seat.table, seat.round);
         let step = if !seat.seated || seat.away {
-            if tournament.is_some_and(|it| it.score(&seat.player).is_some()) {
+            if tournament.and_then(|it| it.score(&seat.player.parse().ok()?)).is_some() {
                 self.wants_seat.get_or_insert(true);
             }
             let may_sit = !hosting.removed.contains(&seat.player) && waited >= SIT_DELAY;

@@ -3,8 +3,9 @@
 use std::cmp::Ordering;
 
 use bitcraps_host::api::GameView;
-use bitcraps_host::api::night::{NightPlan, Tournament};
+use bitcraps_host::api::night::Tournament;
 use bitcraps_protocol::craps::Bet;
+use bitcraps_protocol::identity::PeerId;
 
 use super::Game;
 use crate::cli::game::tournament;
@@ -12,7 +13,7 @@ use crate::cli::output::grouped;
 
 pub(in crate::cli::screen) struct Position {
     tournament: Tournament,
-    own: String,
+    own: PeerId,
     /// The chips on pass and on don't pass.
     pub(super) line: [u64; 2],
     /// The table's round.
@@ -31,7 +32,7 @@ impl Position {
         if *own == game.host.peer || is_paused && game.is_in_lobby() {
             return None;
         }
-        let tournament = latest(game, view)?;
+        let tournament = game.tournament()?.clone();
         let has_point = view.table.point.is_some();
         Some(Self {
             due: tournament.due(tournament::line(&view.table, own), has_point),
@@ -39,7 +40,7 @@ impl Position {
             on_table: view.seat.on_table,
             is_come_out: !has_point,
             round: view.table.round,
-            own: own.clone(),
+            own: own.parse().ok()?,
             tournament,
         })
     }
@@ -105,13 +106,13 @@ impl Position {
         if !self.is_come_out || tournament.come_outs_left() != 1 {
             return None;
         }
-        let placed = |key: &str| {
+        let placed = |key: &PeerId| {
             if tournament.position(key, false).has_place { tournament.score(key) } else { None }
         };
         let own = placed(&self.own)?.score;
-        let others = game.tonight.players.iter().filter(|row| row.player.peer != self.own);
+        let others = game.tonight.players.iter().filter(|row| row.player.key() != self.own);
         let rivals =
-            others.filter_map(|row| Some((placed(&row.player.peer)?.score, &row.player.called)));
+            others.filter_map(|row| Some((placed(&row.player.key())?.score, &row.player.called)));
         let (best, name) = rivals.max()?;
         let gap = own.abs_diff(best);
         let need = match own.cmp(&best) {
@@ -121,23 +122,4 @@ impl Position {
         };
         Some(format!("Last come-out, stake {}: {need}.", grouped(tournament.stake())))
     }
-}
-
-/// Returns the terms and scores. The game is polled, but the chat follows events, so it has a new
-/// stake sooner.
-fn latest(game: &GameView, view: &Game) -> Option<Tournament> {
-    let mut polled = game.tournament()?.clone();
-    let heard = NightPlan::from_chat(game, &view.chat).and_then(|plan| plan.tournament);
-    let Some(heard) = heard.filter(|heard| heard.played >= polled.played) else {
-        return Some(polled);
-    };
-    if game.score_check.is_none() {
-        return Some(heard);
-    }
-    // Checked scores never yield to the chat, and only rolls that they lack can raise the stake.
-    let unscored = polled.next_roll.map_or(0, |next| view.table.round.saturating_sub(next));
-    if u64::from(heard.played - polled.played) <= unscored {
-        polled.played = heard.played;
-    }
-    Some(polled)
 }

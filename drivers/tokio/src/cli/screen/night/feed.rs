@@ -71,7 +71,7 @@ async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result
         let rematch = game.take_if(|game| game.table != table).filter(|_| was_here);
         was_here |= game.is_some();
         let outcome = match &game {
-            Some(game) => tournament::outcome(client, game).await,
+            Some(game) => tournament::outcome(game),
             None => None,
         };
         if updates.send(Update { own: status.peer.clone(), game, rematch, outcome }).await.is_err()

@@ -202,7 +202,7 @@ pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str)
         }
         sleep(SCORES_POLL_INTERVAL).await;
     };
-    if let Some(outcome) = tournament::outcome(&session.client, &game).await {
+    if let Some(outcome) = tournament::outcome(&game) {
         aside(&outcome);
     }
     if game.table_name.is_none() {

@@ -1,6 +1,7 @@
 //! Re-buys, standings and the owner's tools.
 
 use bitcraps_api::HostingView;
+use bitcraps_host::api::night::NightResults;
 use bitcraps_host::api::night::{NightGoal, NightPlan};
 use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
 use bitcraps_protocol::identity::PeerId;
@@ -39,7 +40,9 @@ pub(super) fn game(
         "started_ms": 0, "buy_in": 500, "invitation": null, "waiting": people(waiting),
         "rebuys": people(rebuys), "tonight": standings, "overall": standings,
     });
-    Some(serde_json::from_value(view).unwrap())
+    let mut game: GameView = serde_json::from_value(view).unwrap();
+    game.rank(&NightResults::default(), &NightResults::default());
+    Some(game)
 }
 
 /// Anna's screen at a hosted table of `owner`.
@@ -215,10 +218,13 @@ fn lobby_seats_a_member_once_and_only_the_host_starts_the_night() {
 
 #[test]
 fn race_gives_the_gap_to_the_best_other_player_with_a_place() {
-    let races = |host, is_anna_late| {
+    let races = |host, is_anna_late: bool| {
         let mut game = game(host, &[], &[], 500).unwrap();
-        game.tonight.players[0].is_late = is_anna_late;
-        game.rank_players();
+        let contenders = is_anna_late.then(|| [BERT].into());
+        game.rank(
+            &NightResults { contenders, ..NightResults::default() },
+            &NightResults::default(),
+        );
         [ANNA, BERT].map(|player| race(&game, &player.to_string()).unwrap())
     };
     assert_eq!(races(CLEO, false), ["1st, 600 ahead; net +120", "2nd, 600 behind; net -480"]);

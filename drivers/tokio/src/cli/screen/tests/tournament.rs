@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bitcraps_api::HostingView;
-use bitcraps_host::api::night::{Hold, HoldKind, NightPlan, NightResults, Term};
-use bitcraps_host::api::{GameView, LineView, OperationRequest};
+use bitcraps_host::api::night::{Hold, HoldKind, NightPlan, NightResults};
+use bitcraps_host::api::{GameView, OperationRequest};
 use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};
@@ -18,11 +18,14 @@ use crate::cli::screen::night::plain;
 fn night(played: u32, scores: [i64; 2]) -> GameView {
     let [anna, bert] = scores.map(|score| json!({"score": score, "missed": 10, "skipped": 1}));
     let terms = json!({"chips": 500, "stakes": [10, 25, 50], "come_outs": 2, "played": played,
-                       "scores": {"a1a1a1a1": anna, "b2b2b2b2": bert}});
+                       "scores": {ANNA.to_string(): anna, BERT.to_string(): bert}});
     let plan: NightPlan = serde_json::from_value(json!({"tournament": terms})).unwrap();
     let mut game = game(CLEO, &[], &[], 500).unwrap();
     game.round = Some(1);
-    game.apply(&NightResults { tournament: plan.tournament.clone(), ..NightResults::default() });
+    game.rank(
+        &NightResults { tournament: plan.tournament.clone(), ..NightResults::default() },
+        &NightResults::default(),
+    );
     game.plan = Some(plan);
     game
 }
@@ -179,33 +182,11 @@ fn ordinary_terms_use_the_words_of_the_page() {
 }
 
 #[test]
-fn notice_raises_the_stake_before_the_game_is_read_again() {
-    let mut view = awaited(&Fixture::new().sit());
-    let text = Term::Tournament(night(2, [480, 520]).tournament().cloned()).notice();
-    view.chat.push(LineView { from: CLEO.to_string(), at_ms: 0, text });
-    assert_eq!(sent(&mut screen(view, night(1, [480, 520])), "p"), bet(1, "pass", 25));
-}
-
-#[test]
-fn checked_scores_do_not_yield_to_the_chat() {
-    let mut view = awaited(&Fixture::new().sit().bet(&[("pass", 10)]).roll(1, 1));
-    let text = Term::Tournament(night(2, [900, 520]).tournament().cloned()).notice();
-    view.chat.push(LineView { from: CLEO.to_string(), at_ms: 0, text });
-    let state = |next_roll| {
-        let mut night = checked(night(1, [480, 520]), json!({}));
-        night.plan.as_mut().unwrap().tournament.as_mut().unwrap().next_roll = Some(next_roll);
-        plain::position(&night, &view).remove(0)
-    };
-    assert_eq!(state(1), "Round 2 of 3, come-out 1 of 2, stake 25; score 480, limit 480.");
-    assert_eq!(state(2), "Round 1 of 3, come-out 2 of 2, stake 10; score 480, limit 480.");
-}
-
-#[test]
 fn latecomer_during_a_point_has_missed_that_come_out_too() {
     let mut night = night(3, [0, 0]);
     let bert = json!({"score": 530, "missed": 0, "skipped": 0});
     let terms = json!({"chips": 500, "stakes": [10, 25, 50], "come_outs": 8, "played": 3,
-                       "scores": {"b2b2b2b2": bert}});
+                       "scores": {BERT.to_string(): bert}});
     night.plan = serde_json::from_value(json!({"tournament": terms})).unwrap();
     let come_out = Fixture::new().sit().bet(&[("bert pass", 10), ("pass", 10)]);
     let state = |table: &Fixture| plain::position(&night, &awaited(table)).remove(0);
@@ -252,10 +233,9 @@ fn closed_night_shows_its_roll_off_its_ban_and_the_hosts_claims() {
                            "scores": {ANNA.to_string(): result, BERT.to_string(): result}});
         let mut game = night(4, [0, 0]);
         game.plan = serde_json::from_value(json!({"tournament": terms})).unwrap();
-        game.apply(&NightResults {
-            tournament: game.tournament().cloned(),
-            ..NightResults::default()
-        });
+        let results =
+            NightResults { tournament: game.tournament().cloned(), ..NightResults::default() };
+        game.rank(&results, &NightResults::default());
         (game.round, game.table_name) = (None, None);
         checked(game, verdict)
     };
@@ -393,7 +373,7 @@ fn freed_seat_is_taken_again_but_not_after_a_ban_or_leaving() {
 fn condition_says_who_is_offline_and_whom_the_table_waits_for() {
     let online = night(2, [480, 520]);
     let mut offline = online.clone();
-    offline.plan.as_mut().unwrap().offline.insert("b2b2".into());
+    offline.plan.as_mut().unwrap().offline.insert(BERT);
     let view = awaited(&Fixture::new().sit().bet(&[("pass", 25)]));
     let condition = Condition::new(&offline, Some((&view.table, &view.seat.hosting.unwrap())));
     assert_eq!(condition.awaited(), "bert (offline) to bet the stake; anna to be ready");

@@ -94,11 +94,16 @@ pub(crate) fn verify(
 ) -> anyhow::Result<()> {
     let args::Verify { file, genesis, header, roll, player } = arguments;
     let is_own_network = genesis.is_none() && header.is_none();
+    let header = header.as_deref().map(read_header).transpose()?;
+    let bytes = read_proof(&file)?;
+    if bytes.starts_with(NightProof::MARK) {
+        let named = genesis.as_deref().map(read_genesis).transpose()?;
+        let trust = named.as_ref().map(Trust::Genesis).or(header.as_ref().map(Trust::Header));
+        return night::verify(&bytes, trust, data_dir, night::Subject { roll, player }, output);
+    }
     let trusted_genesis;
-    let trusted_header;
-    let trust = if let (None, Some(header)) = (&genesis, &header) {
-        trusted_header = read_header(header)?;
-        Trust::Header(&trusted_header)
+    let trust = if let Some(header) = &header {
+        Trust::Header(header)
     } else {
         trusted_genesis = find_genesis(data_dir, genesis.as_deref())?;
         Trust::Genesis(&trusted_genesis)
@@ -110,10 +115,6 @@ pub(crate) fn verify(
         round: roll.map(|roll| Round(roll.round)),
         player,
     };
-    let bytes = read_proof(&file)?;
-    if bytes.starts_with(night::MARK) {
-        return night::verify(&bytes, trust, &asked, is_own_network, output);
-    }
     let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
     let result = TrustedVerdict::new(check(&bytes, trust, &asked), genesis);
     output.answer(&result, || verdict_words(&result, decode_receipt(&bytes).as_ref(), trust))?;
@@ -153,9 +154,10 @@ fn read_proof(path: &Path) -> Result<Vec<u8>, Usage> {
     // A pipe cannot be read twice.
     if user_file::is_over_limit(&error.cause)
         && path.is_file()
-        && let Ok(Some(fields)) = user_file::read_after(night::MARK, path, NightProof::MAX_BYTES)
+        && let Ok(Some(fields)) =
+            user_file::read_after(NightProof::MARK, path, NightProof::MAX_BYTES)
     {
-        return Ok([night::MARK, &fields].concat());
+        return Ok([NightProof::MARK, &fields].concat());
     }
     Err(Usage(error.to_string()))
 }

@@ -5,27 +5,32 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_host::api::explain::{anchor, is_dealt};
 use bitcraps_host::api::night::{Check, counted};
-use bitcraps_host::api::{FailedView, TrustView};
+use bitcraps_host::api::{FailedView, TrustView, parse_peer};
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{NightProof, ProofError, Report, Standing, Terms};
-use bitcraps_protocol::receipt::{Asked, Step, Trust};
+use bitcraps_protocol::receipt::{Step, Trust};
+use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
-use super::{GENESIS_ADVICE, HEADER_ADVICE};
-use crate::cli::exit::No;
+use super::{GENESIS_ADVICE, HEADER_ADVICE, find_genesis};
+use crate::cli::args::Roll;
+use crate::cli::exit::{No, Usage};
 use crate::cli::game::{scores, tournament};
-use crate::cli::output::names::short;
 use crate::cli::output::words::local_time;
 use crate::cli::output::{Output, aside, grouped, plain};
 
-/// The start of the file in any version.
-pub(super) const MARK: &[u8] = b"bitcraps night ";
+/// The digits of a key that the table of places prints.
+const SHORT_KEY_DIGITS: usize = 8;
+/// The number of validators that the text names.
+const NAMED_VALIDATORS: usize = 4;
 /// The number of rolls above which verifying takes long enough to say so.
 const MANY_ROLLS: u64 = 200;
 
 /// The places that a valid file proves.
 #[derive(Serialize)]
 pub(crate) struct Verdict {
-    host: String,
+    host: PeerId,
+    network: Network,
     night: u32,
     table: u32,
     started_ms: u64,
@@ -34,7 +39,7 @@ pub(crate) struct Verdict {
     played: u32,
     places: Vec<Place>,
     /// The exporter's labels, by key.
-    unproved_labels: BTreeMap<String, String>,
+    unproved_labels: BTreeMap<PeerId, String>,
     pub(crate) score_check: Check,
     /// The weakest trust assumption among the rolls.
     trust: Option<TrustView>,
@@ -44,6 +49,24 @@ pub(crate) struct Verdict {
     rounds: BTreeSet<u64>,
     #[serde(skip)]
     may_be_redrawn: bool,
+}
+
+/// The network whose validators have signed the rolls.
+#[derive(Serialize)]
+struct Network {
+    id: String,
+    name: Option<String>,
+    /// The first validators, if the genesis is known.
+    validators: Vec<PeerId>,
+    /// Whether the data directory or an option names it, and not only the file.
+    is_known: bool,
+}
+
+/// The roll and the player that the file must have.
+pub(super) struct Subject {
+    pub(super) roll: Option<Roll>,
+    /// An address, a key or its first digits.
+    pub(super) player: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -63,24 +86,38 @@ struct Outcome<'a> {
 }
 
 /// Verifies a file and prints the result. Fails if it is invalid, or shows that the host is wrong.
+/// Without `named` trust, it takes the genesis in the file.
 pub(super) fn verify(
     bytes: &[u8],
-    trust: Trust<'_>,
-    asked: &Asked,
-    is_own_network: bool,
+    named: Option<Trust<'_>>,
+    data_dir: &DataDir,
+    mut subject: Subject,
     output: Output,
 ) -> anyhow::Result<()> {
-    let verdict = NightProof::decode(bytes).and_then(|proof| Verdict::of(&proof, trust));
+    subject.player = subject.player.as_deref().map(key_digits).transpose()?;
+    let proof = NightProof::decode(bytes);
+    let carried = proof.as_ref().ok().and_then(NightProof::genesis);
+    // A file stored by 0.8.0 has no genesis.
+    let is_own_network = named.is_none() && proof.is_ok() && carried.is_none();
+    let own = match is_own_network {
+        true => Some(find_genesis(data_dir, None)?),
+        false => data_dir.genesis().ok(),
+    };
+    let trust = named.or(carried.or(own.as_ref()).map(Trust::Genesis));
+    let is_known = named.is_some() || carried.is_none() || carried == own.as_ref();
+    let verdict = proof.as_ref().map_err(|error| *error).and_then(|proof| {
+        Verdict::of(proof, trust.expect("the file or this computer has a genesis"), is_known)
+    });
     let failed = match &verdict {
-        Ok(verdict) => verdict.failure(asked),
+        Ok(verdict) => verdict.failure(&subject),
         Err(error) => Some(FailedView { step: step(*error).into(), why: error.to_string() }),
     };
     let (holds, shows) = (failed.is_none(), verdict.as_ref().ok());
     output.answer(&Outcome { kind: "night", holds, failed: failed.as_ref(), shows }, || {
         let refusal =
             failed.iter().map(|FailedView { step, why }| format!("NO   {step:<11} {why}"));
-        let rest = match shows {
-            Some(verdict) => verdict.text(trust),
+        let rest = match shows.zip(trust) {
+            Some((verdict, trust)) => verdict.text(trust),
             None => "Nothing is proved: the file failed a check.".into(),
         };
         refusal.chain([rest]).collect::<Vec<_>>().join("\n\n")
@@ -90,8 +127,11 @@ pub(super) fn verify(
         Err(ProofError::Signature) if is_own_network => {
             format!(". It was compared with the game in your data directory. {GENESIS_ADVICE}")
         }
+        Err(ProofError::Signature) if named.is_some() => {
+            ". The file is from another game, or forged".into()
+        }
         Err(ProofError::BadRoll(_, error))
-            if error.step == Step::Validators && !matches!(trust, Trust::Genesis(_)) =>
+            if error.step == Step::Validators && !matches!(trust, Some(Trust::Genesis(_))) =>
         {
             format!(". {HEADER_ADVICE}")
         }
@@ -100,34 +140,65 @@ pub(super) fn verify(
     Err(No(format!("{step}: {why}{advice}")).into())
 }
 
+/// Returns the key that an address names, or the first digits of one.
+fn key_digits(player: &str) -> Result<String, Usage> {
+    let digits = player.trim().to_ascii_lowercase();
+    if (SHORT_KEY_DIGITS..64).contains(&digits.len())
+        && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+    {
+        return Ok(digits);
+    }
+    parse_peer(player).map(|key| key.to_string()).map_err(|failure| Usage(failure.message))
+}
+
 /// Names the check that has failed.
 const fn step(error: ProofError) -> &'static str {
     match error {
-        ProofError::Magic | ProofError::Malformed(_) => "format",
-        ProofError::Signature | ProofError::Cancelled => "record",
+        ProofError::Magic
+        | ProofError::Incomplete
+        | ProofError::Genesis
+        | ProofError::Malformed(_) => "format",
+        ProofError::Signature | ProofError::NoTournament => "record",
         _ => "rolls",
     }
 }
 
 impl Verdict {
-    /// Verifies a proof.
-    pub(crate) fn of(proof: &NightProof, trust: Trust<'_>) -> Result<Self, ProofError> {
-        let record = proof.dossier().latest();
+    /// Verifies a proof. `is_known` is whether `trust` comes from elsewhere than the file.
+    pub(crate) fn of(
+        proof: &NightProof,
+        trust: Trust<'_>,
+        is_known: bool,
+    ) -> Result<Self, ProofError> {
+        let record = proof.record();
         let rolls = record.next_roll.saturating_sub(record.terms.first_roll);
         if rolls > MANY_ROLLS {
             aside(&format!("verifying the receipts of {} rolls", grouped(rolls)));
         }
         let Report { tournament, check, .. } = proof.verify(trust)?;
         let keys =
-            tournament.scores.keys().filter_map(|key| bitcraps_host::api::parse_peer(key).ok());
-        let keys = keys.chain(record.scores.iter().map(|(key, _)| *key)).chain([record.night.host]);
-        let labels = keys.filter_map(|key| Some((key.to_string(), proof.label(key)?.to_owned())));
+            tournament.scores.keys().copied().chain(record.scores.iter().map(|(key, _)| *key));
+        let keys = keys.chain([record.night.host]);
+        let labels = keys.filter_map(|key| Some((key, proof.label(key)?.to_owned())));
+        let (id, genesis) = match trust {
+            Trust::Genesis(genesis) => (genesis.network(), Some(genesis)),
+            Trust::Header(header) => (header.network, None),
+            Trust::End(end) => (end.block.header.network, None),
+        };
+        let cards = genesis.iter().flat_map(|genesis| genesis.validators.iter());
+        let network = Network {
+            id: id.to_string(),
+            name: genesis.map(|genesis| genesis.name.to_string()),
+            validators: cards.map(|card| card.address.peer).collect(),
+            is_known,
+        };
         let places = tournament.standings().into_iter().map(|standing| Place {
             is_banned: tournament.banned.contains(&standing.key),
             standing,
         });
         let mut verdict = Self {
-            host: record.night.host.to_string(),
+            host: record.night.host,
+            network,
             night: record.number,
             table: record.table.0,
             started_ms: record.night.started.as_millis(),
@@ -171,20 +242,30 @@ impl Verdict {
     }
 
     /// Returns the check that fails although the file is valid.
-    fn failure(&self, asked: &Asked) -> Option<FailedView> {
+    fn failure(&self, subject: &Subject) -> Option<FailedView> {
         let failed = |step: &str, why: String| Some(FailedView { step: step.into(), why });
-        if let Some((table, round)) = asked.table.zip(asked.round)
-            && (table.0 != self.table || !self.rounds.contains(&round.0))
+        if let Some(Roll { table, round }) = subject.roll
+            && (table != self.table || !self.rounds.contains(&round))
         {
-            return failed(
-                "subject",
-                format!("roll {}:{round} is not part of this night", table.0),
-            );
+            return failed("subject", format!("roll {table}:{round} is not part of this night"));
         }
-        if let Some(key) = asked.player.map(|player| player.to_string())
-            && self.places.iter().all(|place| place.standing.key != key)
-        {
-            return failed("subject", format!("player {} has no score in this night", short(&key)));
+        if let Some(digits) = &subject.player {
+            let keys = self.places.iter().map(|place| place.standing.key.to_string());
+            match keys.filter(|key| key.starts_with(digits)).count() {
+                0 => {
+                    return failed(
+                        "subject",
+                        format!("player {digits:.SHORT_KEY_DIGITS$} has no score in this night"),
+                    );
+                }
+                1 => {}
+                _ => {
+                    return failed(
+                        "subject",
+                        format!("several keys start with {digits}: give the whole key"),
+                    );
+                }
+            }
         }
         if !self.score_check.alarms.is_empty() {
             return failed("scores", "the host's record is wrong".into());
@@ -193,7 +274,7 @@ impl Verdict {
     }
 
     fn text(&self, trust: Trust<'_>) -> String {
-        let mut terms = vec![self.title()];
+        let mut terms = vec![self.title(), self.network.describe()];
         terms.extend(self.rules.iter().cloned());
         terms.push(tournament::round_length(self.terms.come_outs));
         let mut result = self.warnings();
@@ -201,9 +282,8 @@ impl Verdict {
         if !self.score_check.is_final {
             result.push("The places are not final: this file has no signed end.".into());
         }
-        let claims = self.score_check.claims.iter();
-        let claims = claims.map(|claim| format!("- {}", claim.describe(&|key| self.name(key))));
-        let mut claims = Vec::from_iter(claims);
+        let claims = self.score_check.unproved(&|key| self.name(key));
+        let mut claims = Vec::from_iter(claims.iter().map(|claim| format!("- {claim}")));
         if !claims.is_empty() {
             claims.insert(0, scores::CLAIMS_HEADING.into());
         }
@@ -223,7 +303,7 @@ impl Verdict {
             };
             rows.push([
                 standing.place.map_or("-".into(), |place| place.to_string()),
-                short(&standing.key).into(),
+                standing.key.short(),
                 tournament::score(standing.result.score),
                 grouped(standing.result.missed),
                 note,
@@ -256,23 +336,44 @@ impl Verdict {
         if self.may_be_redrawn {
             lines.push("- That no roll was redrawn later. Compare with your own node.".into());
         }
-        lines.push(format!(
-            "- That this is the game you played: the validators are trusted because of the {}.\n  \
-             Take it from your own node, not from the file's sender, and compare the host's key.",
-            anchor(trust)
-        ));
+        lines.push(match self.network.is_known {
+            true => format!(
+                "- That this is the game you played: the validators are trusted because of the {}.\n  \
+                 Take it from your own node, not from the file's sender, and compare the host's key.",
+                anchor(trust)
+            ),
+            false => "- That this is the game you played: anybody can make a network and play in it.\n  \
+                      Compare the network's id with your own page or node, or pass --genesis FILE."
+                .into(),
+        });
         lines
     }
 
-    fn name(&self, key: &str) -> String {
-        match self.label(key) {
-            Some(label) => format!("{} {label}", short(key)),
-            None => short(key).into(),
-        }
+    fn name(&self, key: &PeerId) -> String {
+        self.label(key).map_or_else(|| key.short(), |label| format!("{} {label}", key.short()))
     }
 
-    fn label(&self, key: &str) -> Option<String> {
+    fn label(&self, key: &PeerId) -> Option<String> {
         let label = plain(self.unproved_labels.get(key)?);
         Some(format!("\"{}\"", label.replace('"', "'")))
+    }
+}
+
+impl Network {
+    /// The name is in quotes, because the file's author may have chosen it.
+    fn describe(&self) -> String {
+        let name = self.name.as_ref().map(|name| format!(" \"{}\"", plain(name).replace('"', "'")));
+        let mut keys =
+            Vec::from_iter(self.validators.iter().take(NAMED_VALIDATORS).map(PeerId::short));
+        keys.extend((self.validators.len() > NAMED_VALIDATORS).then(|| "others".into()));
+        let founders = (!keys.is_empty()).then(|| format!(", founded by {}", keys.join(", ")));
+        let knows =
+            if self.is_known { "this computer knows it" } else { "this computer does NOT know it" };
+        format!(
+            "network {}{}{}: {knows}",
+            self.id,
+            name.unwrap_or_default(),
+            founders.unwrap_or_default()
+        )
     }
 }

@@ -97,10 +97,21 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
             let mut done =
                 format!("removed {label} from table {table}; any bets come down or play out");
-            let game = find::hosted(client).await;
-            if game.is_ok_and(|game| game.table == table && game.tournament().is_some()) {
-                done += ". They lose their place in the tournament, unless you readmit them before \
-                         it ends";
+            if unseat::is_tournament_table(client, table).await? {
+                const LOSS: &str = ". They lose their place in the tournament, unless you readmit them \
+                                    before it ends";
+                // These options are about one transaction, which the program may refuse.
+                if change.idempotency_key.is_none() && !change.no_wait {
+                    let settings = client
+                        .change_night(NightRequest::Remove { player: parse_peer(&key)? })
+                        .await?;
+                    if settings.waits_for_roll {
+                        done =
+                            format!("{label} has the stake up, and is removed after the next roll");
+                    }
+                    return session.output.answer(&settings, || done + LOSS);
+                }
+                done += LOSS;
             }
             (OperationRequest::Remove { table, player: key }, change, done)
         }

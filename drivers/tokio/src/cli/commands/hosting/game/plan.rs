@@ -37,6 +37,14 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
             Condition::of(&game).terms.join("\n")
         ),
         NightRequest::SetTournament { come_outs: None } => format!("{scope} is not a tournament"),
+        NightRequest::Start {}
+            if game.plan.as_ref().is_some_and(|plan| plan.colours.is_empty()) =>
+        {
+            format!(
+                "night {} has begun at table {}, but nobody has come yet",
+                game.night, game.table
+            )
+        }
         _ if game.is_in_lobby() => format!(
             "night {} waits in the lobby at table {}\n{}\nWhen everybody is in, run: bitcraps \
              game start",

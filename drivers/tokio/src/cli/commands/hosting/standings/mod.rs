@@ -1,12 +1,13 @@
 //! `standings`: buy-ins, chips and net winnings of a game, as text, JSON or CSV.
 
+mod csv_file;
 mod export;
 mod recorded;
 
-use std::slice::{from_mut, from_ref};
+use std::slice::from_mut;
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::{Award, Check, NightResults};
+use bitcraps_host::api::night::{Award, Check};
 use bitcraps_host::api::{CauseCode, Code, GameView, RequestError, StandingsView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
@@ -15,37 +16,16 @@ use serde_json::json;
 use tokio::task::spawn_blocking;
 
 use crate::cli::args::game::Standings;
-use crate::cli::exit::Usage;
-use crate::cli::game::standings::{
-    Period, bettors, is_scored, lines, name, ranking, stored, verdict,
-};
+use crate::cli::exit::{No, Usage};
+use crate::cli::game::standings::{Period, is_scored, lines, name, stored, verdict};
 use crate::cli::game::{find, scores, tournament};
 use crate::cli::output::words::local_time;
-use crate::cli::output::{aside, listed, signed};
+use crate::cli::output::{aside, listed, signed, write_stdout};
 use crate::cli::session::{Session, timeline};
 
 const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
                               blocks of earlier nights: run this on the host's computer";
 const STOPPED: &str = "note: the node is not running, so these standings are from when it stopped";
-const COLUMNS: [&str; 13] = [
-    "period",
-    "kind",
-    "rank",
-    "player",
-    "key",
-    "bought_in",
-    "chips",
-    "on_table",
-    "net",
-    "place",
-    "received",
-    "score",
-    "missed",
-];
-/// The number of columns without `--wide`. Scripts rely on `net` being the last.
-const NARROW_COLUMNS: usize = 9;
-/// The number of columns with `--wide`, unless a tournament is among the nights.
-const UNSCORED_COLUMNS: usize = 11;
 
 /// The JSON result, with the requested periods.
 #[derive(Serialize)]
@@ -73,64 +53,77 @@ enum Source {
 }
 
 pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Result<()> {
-    let Standings { tonight, overall, night, nights, csv, wide, export, game } = arguments;
+    let Standings { tonight, overall, night, nights, csv, export, game } = arguments;
+    let client = &session.client;
     if let Some(path) = export {
         return export::run(session, game.host, night, &path).await;
     }
-    let csv = csv.then_some(if wide { COLUMNS.len() } else { NARROW_COLUMNS });
     let is_numbered = nights || night.is_some();
-    let (game, source) = current(&session.client, game.host, is_numbered).await?;
-    // Programs tell from the exit code that the node has stopped, and read JSON as a success.
-    let is_stale = source == Source::Journal && !is_numbered;
-    let stopped = stopped_error(game.night);
-    if is_stale && session.output.json {
-        return Err(stopped);
-    }
-    if source == Source::Journal && is_numbered {
+    let (game, source) = current(client, game.host, is_numbered).await?;
+    if source == Source::Journal {
+        // Other validators may have played on at an open table.
+        if game.round.is_some() && !is_numbered && !client.consistency().stale {
+            return Err(stopped_error());
+        }
         aside(STOPPED);
     }
-    let game = with_bettors(&session.client, game, u64::MAX).await;
-    if nights {
-        return print_nights(session, game, csv).await;
-    }
-    if let Some(night) = night {
-        let game = numbered(&session.client, game, night).await?;
-        note_unchecked(&session.client, from_ref(&game));
-        if let Some(columns) = csv {
-            return print_csv(columns, &[(format!("night {night}"), &game, Period::Tonight)]);
-        }
-        return session.output.answer(&Report::of(&game, &[Period::Tonight]), || {
-            let started = local_time(timeline(&session.client).local_ms(game.started_ms));
-            format!("Night {night} ({started})\n{}", text(&game, Period::Tonight))
-        });
-    }
-    let periods: &[Period] = match (tonight, overall) {
-        (true, false) => &[Period::Tonight],
-        (false, true) => &[Period::Overall],
-        _ => &[Period::Tonight, Period::Overall],
+    let latest = game.night;
+    let mut games = match night {
+        Some(night) => vec![numbered(client, game, night).await?],
+        None if nights => all_nights(client, game).await?,
+        None => vec![game],
     };
-    if !overall && (source == Source::Journal || game.round.is_none()) {
-        note_unchecked(&session.client, from_ref(&game));
+    if nights && games.len() < latest as usize {
+        aside(&format!("note: some nights are missing. {MISSING_BLOCKS}"));
     }
-    if let Some(columns) = csv {
-        let section = |period: &Period| (period.name().to_owned(), &game, *period);
-        print_csv(columns, &periods.iter().map(section).collect::<Vec<_>>())?;
+    let periods: &[Period] = match (tonight || is_numbered, overall) {
+        (true, _) => &[Period::Tonight],
+        (false, true) => &[Period::Overall],
+        (false, false) => &[Period::Tonight, Period::Overall],
+    };
+    if !overall {
+        withhold_unsure_places(&mut games, latest);
+    }
+    if csv {
+        let name = |game: &GameView, period: Period| match is_numbered {
+            true => format!("night {}", game.night),
+            false => period.name().to_owned(),
+        };
+        let sections = games
+            .iter()
+            .flat_map(|game| periods.iter().map(move |own| (name(game, *own), game, *own)));
+        write_stdout(&csv_file::encode(&Vec::from_iter(sections))?)?;
+    } else if nights {
+        print_nights(session, &games)?;
     } else {
-        session.output.answer(&Report::of(&game, periods), || {
-            let section =
-                |period: &Period| format!("{}\n{}", period.title(&game), text(&game, *period));
+        let game = &games[0];
+        let title = |period: Period| match night {
+            Some(night) => format!(
+                "Night {night} ({})",
+                local_time(timeline(client).local_ms(game.started_ms))
+            ),
+            None => period.title(game),
+        };
+        session.output.answer(&Report::of(game, periods), || {
+            let section = |period: &Period| format!("{}\n{}", title(*period), text(game, *period));
             periods.iter().map(section).collect::<Vec<_>>().join("\n\n")
         })?;
     }
-    if is_stale { Err(stopped) } else { Ok(()) }
+    games.retain(|game| !overall && !scores::alarms(game).is_empty());
+    if games.is_empty() {
+        return Ok(());
+    }
+    // These outputs have no place for the alarms.
+    if csv || nights {
+        games.iter().for_each(print_warnings);
+    }
+    let numbers = list_nights(&Vec::from_iter(games.iter().map(|game| game.night)));
+    Err(No(format!("the host's record of {numbers} is wrong; --export saves the evidence")).into())
 }
 
-/// Returns the error of a node that has stopped in this `night`.
-fn stopped_error(night: u32) -> anyhow::Error {
-    let message = format!(
-        "the node is not running, so it has only the standings from when it stopped. To read them \
-         without this error, use --night {night} or --nights"
-    );
+fn stopped_error() -> anyhow::Error {
+    let message = "the node is not running, and the night is not over: start it, or add --stale for \
+                   the standings from when it stopped";
     ClientError::Refused(RequestError::new(Code::Unreachable, CauseCode::NODE_UNREACHABLE, message))
         .into()
 }
@@ -140,23 +133,22 @@ fn text(game: &GameView, period: Period) -> String {
     [lines(game, period), verdict(game, period)].concat().join("\n")
 }
 
-/// Names the nights whose record on this computer is missing, unfinished or not checked.
-fn note_unchecked(client: &Client, games: &[GameView]) {
-    let data_dir = DataDir::new(client.data_dir());
-    let missing = recorded::missing(&data_dir, games);
-    if !missing.is_empty() {
-        aside(&format!(
-            "note: this computer has no record of {}, so its places may be wrong. The blocks do \
-             not show a tournament's final scores, latecomers or received chips",
-            list_nights(&missing)
-        ));
+/// Drops the places of the nights that are over, if this computer lacks their record or its end, and
+/// names those whose scores it has not checked. `latest` is the number of the game's latest night.
+fn withhold_unsure_places(games: &mut [GameView], latest: u32) {
+    let mut unsure = Vec::new();
+    for game in games.iter_mut().filter(|game| game.round.is_none() || game.night < latest) {
+        let is_running = game.tournament().is_some_and(|own| !own.has_ended && !own.is_over());
+        if game.plan.is_none() || is_running && game.score_check.is_some() {
+            game.tonight.players.iter_mut().for_each(|row| row.place = None);
+            unsure.push(game.night);
+        }
     }
-    let unfinished = recorded::unfinished(&data_dir, games);
-    if !unfinished.is_empty() {
+    if !unsure.is_empty() {
         aside(&format!(
-            "note: the record of {} lacks the end of the tournament, so its places may be wrong. \
-             A running node fetches the rest from a peer that has it",
-            list_nights(&unfinished)
+            "note: this computer lacks the host's final record of {}, so it shows no places. Run \
+             this on the host's computer, or wait until this node has fetched the record",
+            list_nights(&unsure)
         ));
     }
     let is_unchecked =
@@ -188,15 +180,6 @@ fn print_warnings(game: &GameView) {
     }
 }
 
-/// Marks the players who have broken even with a bet in a night that lasted until `end_ms`.
-async fn with_bettors(client: &Client, mut game: GameView, end_ms: u64) -> GameView {
-    let even = game.tonight.players.iter().filter(|row| !row.has_bet && row.net == 0);
-    let even = even.map(|row| row.player.peer.clone()).collect();
-    let bettors = bettors(client, game.table, game.started_ms..end_ms, even).await;
-    game.apply(&NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() });
-    game
-}
-
 /// Returns the game from the node or, if that is not running, from its journal. Unless the caller
 /// `needs_journal`, a journal that cannot be read is reported as the stopped node, with its advice.
 async fn current(
@@ -208,12 +191,19 @@ async fn current(
         Err(error) if matches!(error.downcast_ref(), Some(ClientError::Unreachable { .. })) => {
             error
         }
-        result => return Ok((result?, Source::Node)),
+        result => {
+            let mut game = result?;
+            // A night stored by 0.8.0 or earlier may have results, but no record.
+            if game.plan.is_none() && game.round.is_none() {
+                recorded::complete(&DataDir::new(client.data_dir()), from_mut(&mut game))?;
+            }
+            return Ok((game, Source::Node));
+        }
     };
     let data_dir = DataDir::new(client.data_dir());
     let read = move || -> anyhow::Result<_> {
         let Some(mut game) = stored::game(&data_dir, host.as_deref())? else { return Ok(None) };
-        recorded::complete(&data_dir, from_mut(&mut game));
+        recorded::complete(&data_dir, from_mut(&mut game))?;
         Ok(Some(game))
     };
     match spawn_blocking(read).await? {
@@ -229,19 +219,15 @@ async fn numbered(client: &Client, game: GameView, night: u32) -> anyhow::Result
         return Ok(game);
     }
     expect_night(&game, night)?;
-    let mut nights = all_nights(client, game.clone()).await?.into_iter();
-    let found = nights.find(|game| game.night == night);
-    let found = found.with_context(|| {
-        let record = export::stored_night(&DataDir::new(client.data_dir()), &game, night);
+    let nights = all_nights(client, game.clone()).await?;
+    nights.into_iter().find(|game| game.night == night).with_context(|| {
+        let record = export::stored_night(&DataDir::new(client.data_dir()), &game, Some(night));
         let export = match record {
             Ok(Some(_)) => ", or add --export FILE and verify that file",
             Ok(None) | Err(_) => "",
         };
         format!("night {night} is not stored here. {MISSING_BLOCKS}{export}")
-    })?;
-    // A restore from a friend's node returns the blocks, but not the host's list of bettors.
-    let end_ms = nights.next().map_or(u64::MAX, |next| next.started_ms);
-    Ok(with_bettors(client, found, end_ms).await)
+    })
 }
 
 fn expect_night(game: &GameView, night: u32) -> Result<(), Usage> {
@@ -258,31 +244,19 @@ async fn all_nights(client: &Client, game: GameView) -> anyhow::Result<Vec<GameV
     let data_dir = DataDir::new(client.data_dir());
     let read = move || -> anyhow::Result<_> {
         let mut nights = stored::earlier_nights(&data_dir, &game)?;
-        recorded::complete(&data_dir, &mut nights);
+        recorded::complete(&data_dir, &mut nights)?;
         nights.push(game);
         Ok(nights)
     };
     spawn_blocking(read).await?.context("cannot read the earlier nights")
 }
 
-async fn print_nights(session: &Session, game: GameView, csv: Option<usize>) -> anyhow::Result<()> {
-    let count = game.night as usize;
-    let nights = all_nights(&session.client, game).await?;
-    if nights.len() < count {
-        aside(&format!("note: some nights are missing. {MISSING_BLOCKS}"));
-    }
-    note_unchecked(&session.client, &nights);
-    if let Some(columns) = csv {
-        let sections =
-            nights.iter().map(|game| (format!("night {}", game.night), game, Period::Tonight));
-        return print_csv(columns, &sections.collect::<Vec<_>>());
-    }
-    nights.iter().for_each(print_warnings);
+fn print_nights(session: &Session, nights: &[GameView]) -> anyhow::Result<()> {
     let reports: Vec<_> = nights.iter().map(|game| Report::of(game, &[Period::Tonight])).collect();
     session.output.answer(&json!({ "nights": reports }), || {
         let timeline = timeline(&session.client);
         let line = |game: &GameView| {
-            let players = ranking(game, Period::Tonight);
+            let players = Vec::from_iter(game.tonight.shown());
             let best = players.first().filter(|row| row.place.is_some() && row.net > 0);
             let best = best.map(|row| format!("{} {}", name(game, row), signed(row.net)));
             let best = if is_scored(&game.tonight) {
@@ -315,52 +289,6 @@ impl<'a> Report<'a> {
             awards: if periods.contains(&Period::Tonight) { &game.awards } else { &[] },
         }
     }
-}
-
-/// Prints the first `columns` of each section's rows, with its name as their period.
-fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
-    let has_scores = sections.iter().any(|(_, game, period)| is_scored(period.of(game)));
-    if has_scores && columns == NARROW_COLUMNS {
-        aside(
-            "note: a tournament is ranked by its score. To add the place and the score, use --wide",
-        );
-    }
-    for (_, game, _) in sections.iter().filter(|(.., period)| *period == Period::Tonight) {
-        print_warnings(game);
-    }
-    let columns = if has_scores { columns } else { columns.min(UNSCORED_COLUMNS) };
-    let mut table = csv::Writer::from_writer(Vec::new());
-    table.write_record(&COLUMNS[..columns])?;
-    for (section, game, period) in sections {
-        let view = period.of(game);
-        for row in &view.players {
-            let cells = [
-                section.clone(),
-                "player".to_owned(),
-                row.rank.to_string(),
-                bitcraps_host::user_text::cell(&row.player.called),
-                row.player.peer.clone(),
-                row.bought_in.to_string(),
-                row.chips.to_string(),
-                row.on_table.to_string(),
-                row.net.to_string(),
-                row.place.map(|place| place.to_string()).unwrap_or_default(),
-                if *period == Period::Tonight { row.received.to_string() } else { String::new() },
-                row.score.map(|score| score.to_string()).unwrap_or_default(),
-                row.missed.map(|missed| missed.to_string()).unwrap_or_default(),
-            ];
-            table.write_record(&cells[..columns])?;
-        }
-        let bank_chips = view.bank_chips.to_string();
-        for (kind, chips, net) in
-            [("others", "", view.others_net), ("bank", bank_chips.as_str(), view.bank_net)]
-        {
-            let net = net.to_string();
-            let cells = [section.as_str(), kind, "", "", "", "", chips, "", &net, "", "", "", ""];
-            table.write_record(&cells[..columns])?;
-        }
-    }
-    Ok(crate::cli::output::write_stdout(&table.into_inner()?)?)
 }
 
 #[cfg(test)]

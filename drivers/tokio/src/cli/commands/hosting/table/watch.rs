@@ -38,15 +38,6 @@ struct Watch<'s> {
     thrown: Option<(u64, [u8; 2])>,
 }
 
-/// A `said` event with its mark.
-#[derive(serde::Serialize)]
-struct Said<'a> {
-    #[serde(flatten)]
-    event: &'a EventView,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    notice: bool,
-}
-
 /// Shows the table, then every roll and change, until the table closes or the node stops.
 pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
     let mut events = session.client.events().await?;
@@ -71,7 +62,7 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         if let EventView::Halted { reason } = event {
             return Err(Stopped::halted(reason).because(events.last_cause().cloned()).into());
         }
-        watch.handle(event, events.last_is_notice()).await?;
+        watch.handle(event).await?;
     }
 }
 
@@ -115,7 +106,7 @@ impl<'s> Watch<'s> {
         Ok(watch)
     }
 
-    async fn handle(&mut self, event: EventView, notice: bool) -> anyhow::Result<()> {
+    async fn handle(&mut self, event: EventView) -> anyhow::Result<()> {
         let output = self.session.output;
         match event {
             EventView::Rolled { table, .. } if table == self.id && output.json => {
@@ -142,7 +133,7 @@ impl<'s> Watch<'s> {
                     self.draw()?;
                 } else if output.json || !io::stdout().is_terminal() {
                     // A program gets every message as it was sent.
-                    output.answer(&Said { event: &event, notice }, || {
+                    output.answer(&event, || {
                         format!("{}: {}", names::who(&self.seat, from), plain(text))
                     })?;
                 } else if let Some(text) = self.chat_text(&line) {

@@ -23,7 +23,7 @@ use crate::cli::browser;
 use crate::cli::environment::{entropy, now};
 use crate::cli::exit::Usage;
 use crate::cli::night::announce::{self, announce, practice};
-use crate::cli::night::director::Driver;
+use crate::cli::night::director::{Driver, Machine};
 use crate::cli::night::start::{self, DEFAULT_NAME, HouseRules, Night, Rematch, SUPPLY};
 use crate::cli::night::{backups, bots, fast_clock, halt, news, reach, stop};
 use crate::cli::node::{self, validators};
@@ -92,6 +92,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         Ok(())
     };
     let is_restored = is_loss_accepted(&data_dir);
+    let machine = Machine::default();
     let work = async |running: &Running| {
         node::warn_if_abstaining(running);
         if is_restored {
@@ -116,12 +117,11 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             is_new.set(night.is_new);
             announce::replace_lost_link(session, running).await?;
             let humans = Humans::default();
-            let requests = running.night().requests();
+            let requests = running.service().night().commands();
             let rematch = Rematch { host: &host, name: &name, rules: night.rules };
-            let options = start::night_options(&host);
             let breaks_off = !config.breaks.value;
             let driver =
-                Driver::start(running, &session.client, &humans, rematch, options, breaks_off)
+                Driver::start(running, &machine, &session.client, &humans, rematch, breaks_off)
                     .await?;
             drop(starting);
             let _bots = bots::start(running, &session.client, driver.bots(), &humans);
@@ -161,7 +161,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         }
     };
     let accepts_loss = host.accept_lost_journal || is_restored;
-    let stop = async |running: &Running| stop::report(&config, session, running).await;
+    let stop = async |running: &Running| stop::report(&config, session, running, &machine).await;
     let is_first = !data_dir.has_genesis();
     let output = session.output;
     node::serve_with(config.clone(), accepts_loss, is_practice, output, prepare, work, stop)

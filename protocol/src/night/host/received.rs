@@ -1,0 +1,179 @@
+//! The chips that members get from outside the game during a night. They follow from the members'
+//! ledgers, so they are right again after a restart or a restore.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::Step;
+use crate::identity::PeerId;
+use crate::night::director::Scene;
+use crate::time::Time;
+
+/// The minimum interval between requests for ledgers.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// An entry in an account's ledger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Movement {
+    /// The cause.
+    pub kind: MovementKind,
+    /// The change of the balance.
+    pub change: i128,
+}
+
+/// The cause of a [`Movement`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MovementKind {
+    /// A transfer from this account.
+    Received(PeerId),
+    /// A transfer to another account.
+    Sent,
+    /// A buy-in of this host's game.
+    BoughtIn(PeerId),
+    /// A roll that has decided a bet at this table.
+    Decided(u32),
+    /// Anything else, at this table or at none.
+    Other(Option<u32>),
+}
+
+/// One member's chips from outside the game.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Income {
+    /// The sum of the transfers, even if they were sent back, and of the gain elsewhere.
+    pub chips: u64,
+    /// The senders of the transfers.
+    pub senders: BTreeSet<PeerId>,
+    /// Whether the member has gained at other tables and games.
+    pub has_gained_elsewhere: bool,
+    /// Whether the member has had a bet decided at the game's table.
+    has_bet: bool,
+}
+
+/// Keeps the members' incomes current.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Incomes {
+    started_ms: u64,
+    /// Each member's income, and the surplus before it was read. Receiving chips changes that.
+    known: BTreeMap<PeerId, (i128, Income)>,
+    /// The request under way: its night, whether its table had closed, and the surpluses.
+    reading: Option<(u64, bool, BTreeMap<PeerId, i128>)>,
+    next_read: Time,
+    /// Whether the ledgers were read after the close.
+    is_final: bool,
+}
+
+impl Income {
+    /// Adds up a member's `ledger` since the start of a night of `host` at `table`.
+    pub fn of(host: PeerId, table: u32, ledger: &[Movement]) -> Self {
+        let mut income = Self::default();
+        let (mut transfers, mut elsewhere, mut peak) = (0, 0, 0);
+        for &Movement { kind, change } in ledger {
+            match kind {
+                MovementKind::Received(from) => {
+                    transfers += change;
+                    income.senders.insert(from);
+                }
+                MovementKind::Sent => {}
+                MovementKind::BoughtIn(from) if from == host => {}
+                MovementKind::Decided(at) if at == table => income.has_bet = true,
+                MovementKind::Other(at) if at == Some(table) => {}
+                // A second key can also hand over chips through a table's bank or a game of its own.
+                MovementKind::BoughtIn(_) | MovementKind::Decided(_) | MovementKind::Other(_) => {
+                    elsewhere += change;
+                    peak = elsewhere.max(peak);
+                }
+            }
+        }
+        income.chips = u64::try_from(transfers + peak).unwrap_or(u64::MAX);
+        income.has_gained_elsewhere = peak > 0;
+        income
+    }
+}
+
+impl Incomes {
+    /// Returns the request that is due: for the members whose surplus has changed or, when the night
+    /// `is_closing`, for all.
+    pub(super) fn request(&mut self, now: Time, scene: &Scene, is_closing: bool) -> Option<Step> {
+        if self.started_ms != scene.started_ms {
+            let (started_ms, reading) = (scene.started_ms, self.reading.take());
+            *self = Self { started_ms, reading, ..Self::default() };
+        }
+        self.is_final &= scene.table.is_none();
+        self.known.retain(|key, _| scene.members.contains_key(key));
+        let is_due = if is_closing { !self.is_final } else { now >= self.next_read };
+        let surpluses = self.wanted(scene, is_closing);
+        if self.reading.is_some() || !is_due || surpluses.is_empty() && !is_closing {
+            return None;
+        }
+        let players = surpluses.keys().copied().collect();
+        (self.reading, self.next_read) =
+            (Some((scene.started_ms, is_closing, surpluses)), now + READ_INTERVAL);
+        Some(Step::ReadLedgers(scene.started_ms, players))
+    }
+
+    pub(super) fn add(&mut self, scene: &Scene, ledgers: &BTreeMap<PeerId, Vec<Movement>>) {
+        let reading = self.reading.take().filter(|(night, ..)| *night == scene.started_ms);
+        let Some((_, is_final, surpluses)) = reading else { return };
+        self.is_final = is_final;
+        for (key, surplus) in surpluses {
+            if let Some(ledger) = ledgers.get(&key) {
+                self.known.insert(key, (surplus, Income::of(scene.host, scene.table_id, ledger)));
+            }
+        }
+    }
+
+    /// Adds what is known to the members.
+    pub(super) fn complete(&self, scene: &mut Scene) {
+        for (key, (_, income)) in &self.known {
+            if let Some(member) = scene.members.get_mut(key) {
+                member.received = Some(income.chips);
+                // A win and a loss between two steps leave no trace in the standings.
+                member.has_bet |= income.has_bet;
+            }
+        }
+    }
+
+    pub(super) const fn is_final(&self) -> bool {
+        self.is_final
+    }
+
+    /// Whether a later step must request a ledger.
+    pub(super) fn is_behind(&self, scene: &Scene) -> bool {
+        !self.wanted(scene, false).is_empty()
+    }
+
+    fn wanted(&self, scene: &Scene, is_closing: bool) -> BTreeMap<PeerId, i128> {
+        let members = scene.members.iter().filter(|(key, _)| **key != scene.host);
+        let wanted = members.map(|(key, member)| (*key, member.surplus())).filter(|(key, now)| {
+            let has_changed = self.known.get(key).is_none_or(|(before, _)| before != now);
+            is_closing || has_changed && scene.table.is_some()
+        });
+        wanted.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MovementKind::{BoughtIn, Decided, Other, Received, Sent};
+    use super::*;
+
+    #[test]
+    fn transfers_and_gains_elsewhere_count_even_if_they_are_handed_back() {
+        let [host, ben] = [1, 2].map(|byte| PeerId([byte; 32]));
+        let mut ledger = Vec::new();
+        for (kind, change, chips) in [
+            (BoughtIn(host), 500, 0),
+            (Decided(1), 40, 0),
+            (Received(ben), 100, 100),
+            (Sent, -100, 100),
+            (Other(Some(2)), -50, 100),
+            (Other(Some(2)), 70, 120),
+            (BoughtIn(ben), 5, 125),
+            (Other(Some(3)), -25, 125),
+        ] {
+            ledger.push(Movement { kind, change });
+            assert_eq!(Income::of(host, 1, &ledger).chips, chips, "{kind:?}");
+        }
+    }
+}
