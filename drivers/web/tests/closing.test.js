@@ -235,9 +235,28 @@ test('only players who bet in time have a place, on the screen and in the CSV fi
     lines
       .slice(1, -2)
       .map((line) => JSON.parse(`[${line}]`))
-      .map(([, , rank, , key, , , , place, received]) => [rank, key, place, received].join()),
-    [`1,${HOST},,0`, '2,even,1,40', '2,idle,,0', '4,late,,0', '5,a,2,0', '5,b,2,0', '7,c,4,0'],
+      .map(([, , place, , key, , , , , , received]) => [place, key, received].join()),
+    ['1,even,40', '2,a,0', '2,b,0', '4,c,0', `,${HOST},0`, ',idle,0', ',late,0'],
   );
+});
+
+test('the CSV file has the chips that a player brought, and no idle bank account', () => {
+  const night = nightOf({ [HOST]: 0, a: -5 });
+  night.tonight.players = [
+    { key: HOST, bought_in: 0, net: 0 },
+    { key: 'a', bought_in: 594, net: -5 },
+  ];
+  Object.assign(night.tonight, { others_net: 2, bank_net: 3 });
+  const record = new NightRecord('', HOST, night);
+  record.updateContest({ brought: { a: 973 } });
+  record.members.set('a', { name: 'Ann', colour: 0, balance: 1562 });
+  const csv = standingsCsv(summaryOf(record, { own: '', name: '', isLoading: false }));
+  assert.deepEqual(csv.replaceAll('"', '').trim().split('\r\n'), [
+    'period,kind,place,player,key,brought,bought_in,chips,on_table,net,received,score,missed',
+    'night 3,player,1,Ann,a,973,594,1562,0,-5,0,,',
+    'night 3,others,,,,,,,,2,,,',
+    'night 3,bank,,,,,,,,3,,,',
+  ]);
 });
 
 test('a closed night keeps its results, and the host cannot change who won', () => {
@@ -369,15 +388,16 @@ test('without all rolls, the closing screen has standings but no records', async
     await page.locator('#closing-note', { hasText: 'no longer available' }).waitFor();
     await page.locator('#closing [data-chips]').nth(1).waitFor();
     await inspect(page, 'missing');
-    const lines = night.tonight.players.map(
-      ({ key, net }, _, all) =>
-        `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : "'=1+1#1010"}","${key}","500","546","${net}","${key === HOST ? '' : 1}","0"`,
-    );
+    const [own, host] = [keyOf(0), HOST].map((key) => night.tonight.players.find((row) => row.key === key)?.net);
+    const lines = [
+      `"night 3","player","1","'=1+1#1010","${keyOf(0)}","0","500","546","0","${own}","0","",""`,
+      `"night 3","player","","Anna","${HOST}","0","500","546","0","${host}","0","",""`,
+    ];
     assert.deepEqual(
       String(await saved(page, '#closing-csv'))
         .split('\r\n')
         .slice(1),
-      [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}","",""`, ''],
+      [...lines, `"night 3","bank","","","","","","","","${night.tonight.bank_net}","","",""`, ''],
     );
   });
 });

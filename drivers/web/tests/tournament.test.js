@@ -72,7 +72,7 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   for (const { player, place, score, missed } of players) {
     const row = `#closing-standings [data-player="${player.peer}"][data-place="${place}"][data-score="${score}"]`;
     for (const page of pages) await page.locator(row).waitFor();
-    assert.match(csv, new RegExp(`${player.peer},.*,${place},0,${score},${missed}\\s`));
+    assert.match(csv, new RegExp(`,player,${place},${player.called},${player.peer},.*,0,${score},${missed}\\s`));
   }
   for (const page of pages) await page.locator('#closing .score-check', { hasText: 'Final scores checked' }).waitFor();
   // The seats were freed without a bet, so the receipts prove everything.

@@ -29,42 +29,32 @@ const MAX_ROWS = 32;
 /** @param {Summary} summary @param {string} extension */
 const fileName = ({ night }, extension) => `bitcraps-night-${night}.${extension}`;
 
-/** Returns the standings, with the columns of `bitcraps standings --csv --wide` that a closed table has. @param {Summary} summary */
-export function standingsCsv({ night, rows, others, bank, isScored }) {
-  const period = `night ${night}`;
-  const scored = (/** @type {(string | number)[]} */ ...cells) => (isScored ? cells : []);
-  return csvOf([
-    [
-      'period',
-      'kind',
-      'rank',
-      'player',
-      'key',
-      'bought_in',
-      'chips',
-      'net',
-      'place',
-      'received',
-      ...scored('score', 'missed'),
-    ],
-    ...[...rows]
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ rank, name, key, boughtIn, chips: held, net, place, received, score, missed }) => [
-        period,
-        'player',
-        rank,
-        name,
-        key,
-        boughtIn,
-        held ?? '',
-        net,
-        place ?? '',
-        received,
-        ...scored(score ?? '', missed ?? ''),
-      ]),
-    ...(others ? [[period, 'others', '', '', '', '', '', others, '', '', ...scored('', '')]] : []),
-    [period, 'bank', '', '', '', '', '', bank, '', '', ...scored('', '')],
-  ]);
+/** The columns of `bitcraps standings --csv`. */
+const COLUMNS = 'period,kind,place,player,key,brought,bought_in,chips,on_table,net,received,score,missed'.split(',');
+
+/** Returns the standings of a night that has ended, in the order of the screen. @param {Summary} summary */
+export function standingsCsv({ night, rows, others, bank }) {
+  /** @type {Record<string, string | number | null>[]} */
+  const lines = [
+    ...rows.map(({ place, name, key, brought, boughtIn, chips: held, net, received, score, missed }) => ({
+      kind: 'player',
+      place,
+      player: name,
+      key,
+      brought,
+      bought_in: boughtIn,
+      chips: held,
+      on_table: 0,
+      net,
+      received,
+      score,
+      missed,
+    })),
+    ...(others ? [{ kind: 'others', net: others }] : []),
+    { kind: 'bank', net: bank },
+  ];
+  const cells = lines.map((line) => [`night ${night}`, ...COLUMNS.slice(1).map((column) => line[column] ?? '')]);
+  return csvOf([COLUMNS, ...cells]);
 }
 
 /** @param {Summary} summary */
@@ -206,14 +196,14 @@ function paintStandings(painter, { rows, others, bank }) {
   ];
   lines.forEach((line, index) => {
     const [y, { name, net }] = [(index + 0.5) * ROW, line];
-    const note = 'rank' in line && noteOf(line);
-    if ('rank' in line) {
+    const note = 'place' in line && noteOf(line);
+    if ('place' in line) {
       painter.text({ tone: 'tone-quiet', text: String(line.place ?? '–'), x: 14, y, align: 'end', size: 12 });
       painter.face(line, 31, y, 9);
       painter.fill('tone-line', `M0 ${y + ROW / 2}h${width}v.5H0z`);
     }
     painter.text({
-      tone: 'rank' in line ? 'tone-ink' : 'tone-quiet',
+      tone: 'place' in line ? 'tone-ink' : 'tone-quiet',
       text: note ? `${name} (${note})` : name,
       x: 48,
       y,

@@ -14,7 +14,6 @@ const KEY_DIGITS = 64;
 
 /**
  * Lists the players by place, without a host who has neither bought in nor bet. Those without a `place` come last.
- * `rank` orders all rows, for the CSV file.
  *
  * @param {import('../../types.js').GameView} view
  * @param {'tonight' | 'overall'} period
@@ -41,10 +40,9 @@ export function ranking(view, period, record, staking = []) {
   });
   return placesOf(contestants, tournament, tonight?.contest.contenders ?? null).map((placed) => {
     const row = /** @type {RankView} */ (rows[placed.index]);
-    const { rank, place, score, missed } = placed;
+    const { place, score, missed } = placed;
     return {
       ...row,
-      rank,
       place,
       score,
       missed,

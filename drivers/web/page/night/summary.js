@@ -19,7 +19,6 @@ import { checkOf } from './verdict.js';
  * @property {string} key
  * @property {string} name
  * @property {number} colour
- * @property {number} rank
  * @property {number | null} place See `ranking`.
  * @property {boolean} isLate Whether their first bet came after the last counted roll, or they skipped most of a tournament.
  * @property {boolean} isBanned
@@ -58,7 +57,6 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
     ranking(record.standings, period, record).map(
       ({
         player: { peer: key },
-        rank,
         place,
         isLate,
         isBanned,
@@ -73,7 +71,6 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
         key,
         name: nameOf(key),
         colour: members.get(key)?.colour ?? 0,
-        rank,
         place,
         isLate,
         isBanned,
