@@ -28,6 +28,7 @@ export class PageNode extends EventTarget {
   lines = [];
   /** @type {import('../types.js').Membership | null} */
   member = null;
+  rematchRequests = 0;
   invitation = null;
   links = { unopenedMs: () => 0, sendHeartbeat() {} };
   company = new Scenes(/** @type {any} */ (this), async (request) => this.#answer(/** @type {any} */ (request)));
@@ -121,6 +122,10 @@ export class PageNode extends EventTarget {
 
   async nightTerms() {
     return structuredClone(this.answers.terms ?? null);
+  }
+
+  async askForRematch() {
+    this.rematchRequests += 1;
   }
 
   chat() {

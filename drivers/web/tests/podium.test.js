@@ -175,6 +175,17 @@ test('the ending has a podium, awards, wins, a sum and who wants a rematch', () 
   });
 });
 
+test('a request for a rematch is repeated, and confirmed only once the host lists it', () => {
+  const night = played([545, 730]);
+  return atEnd(night, {}, async (page) => {
+    await press(page, '#closing-rematch');
+    await page.waitForFunction(() => /** @type {any} */ (window).node.rematchRequests === 2);
+    assert.deepEqual(await read(page, '#closing-rematch'), ['Rematch: not sent yet']);
+    await show(page, played([545, 730], { terms: { rematch: [BEN] } }).closed);
+    await page.locator('#closing-rematch[data-asked]', { hasText: 'You asked for a rematch' }).waitFor();
+  });
+});
+
 for (const [name, figures, steps] of /** @type {[string, number[], string[]][]} */ ([
   ['one player', [480], ['Ben 1st 480']],
   ['six players', [6, 5, 4, 3, 2, 1], ['Ben 1st 6', 'Nora 2nd 5', 'Cleo 3rd 4']],

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { sleep } from '../node/server.js';
 import { words } from '../text/closing.js';
 import { listNames, say } from '../text/format.js';
 import { avatar } from '../ui/avatar.js';
@@ -15,6 +16,10 @@ import { action } from '../ui/forms.js';
 
 const text = words.rematch;
 const MAX_FACES = 5;
+/** The time that the host's program usually needs to list a request. */
+const LISTING_MS = 300;
+/** A request that the host does not list is repeated after this time, and this often while the page is online. */
+const [RESEND_MS, MAX_RESENDS] = [5000, 6];
 
 /** Says who has asked; empty if nobody has. @param {Game} game */
 export function wishesOf({ night }) {
@@ -26,8 +31,9 @@ export function wishesOf({ night }) {
 
 export class Rematch {
   #game;
-  /** The start of the night after which this page has asked. The host's list follows a moment later. */
+  /** The start of the night after which this page has asked. Only the host's list shows that it has arrived. */
   #askedAfter = 0;
+  #taps = 0;
   /** @type {import('./summary.js').Summary | null} */
   #summary = null;
   button;
@@ -49,9 +55,10 @@ export class Rematch {
     const { night, node } = this.#game;
     const keys = summary.isFinale && summary.kind === 'final' ? night.terms?.rematch : undefined;
     this.#summary = summary;
-    const hasAsked = this.#askedAfter === summary.startedMs || Boolean(keys?.includes(node.key.peer));
-    tell(this.button, hasAsked ? text.asked : text.ask);
-    mark(this.button, { hidden: !keys || !isGuest, 'data-asked': hasAsked });
+    const isListed = Boolean(keys?.includes(node.key.peer));
+    const isUnsent = !isListed && this.#askedAfter === summary.startedMs;
+    tell(this.button, isListed ? text.asked : isUnsent ? text.unsent : text.ask);
+    mark(this.button, { hidden: !keys || !isGuest, 'data-asked': isListed, 'data-unsent': isUnsent });
     const people = (keys ?? []).map((key) => summary.rows.find((row) => row.key === key) ?? night.personOf(key));
     const sentence = keys ? wishesOf(this.#game) : '';
     redraw(this.wishes, [sentence, people.map(({ colour }) => colour)], () =>
@@ -63,9 +70,28 @@ export class Rematch {
   }
 
   async #ask() {
-    const startedMs = this.#summary?.startedMs ?? 0;
-    await this.#game.night.askForRematch();
-    this.#askedAfter = startedMs;
-    if (this.#summary && !this.button.hidden) this.show(this.#summary, true);
+    const { night } = this.#game;
+    if (!this.#summary) return;
+    this.#askedAfter = this.#summary.startedMs;
+    this.show(this.#summary, true);
+    void this.#resend();
+    await night.askForRematch();
+    await sleep(LISTING_MS);
+    void night.refresh();
+  }
+
+  /** The request is a chat message, which is lost while the host is down. */
+  async #resend() {
+    const { night, node } = this.#game;
+    const tap = ++this.#taps;
+    for (let resends = 0; resends < MAX_RESENDS;) {
+      await sleep(RESEND_MS);
+      const isOver = night.closed?.night.started_ms !== this.#askedAfter;
+      if (tap !== this.#taps || isOver || night.terms?.rematch?.includes(node.key.peer)) return;
+      if (!node.condition.online) continue;
+      resends += 1;
+      // The button already says that it is not sent.
+      await night.askForRematch().catch(() => {});
+    }
   }
 }

@@ -85,13 +85,13 @@ export class NightState extends EventTarget {
   }
 
   /** The record of the latest night if it has closed, and the page is at no other table. */
-  get #closed() {
+  get closed() {
     return this.#game.id === null && !this.#record?.night.is_open ? this.#record : null;
   }
 
   /** `null` until they are known, and with an older host. */
   get terms() {
-    const record = this.record ?? this.#closed;
+    const record = this.record ?? this.closed;
     const terms = record && (this.#terms ?? this.#announcedFor(record));
     // A host that signs records also takes requests for a rematch, and leaves out an empty list.
     return terms && record.report ? { rematch: [], ...terms, tournament: record.tournament } : terms;
