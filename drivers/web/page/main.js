@@ -141,13 +141,14 @@ new Menu(game, rebuy, members, () => [
   ...holdEntries(game),
   { label: words.menu.standings, open: () => standings.open() },
   { label: words.menu.rolls, open: () => rolls.open() },
-  { label: words.menu.guide, open: () => screen.teach() },
+  nights.previousEntry,
+  !nights.isClosingShown && { label: words.menu.guide, open: () => screen.teach() },
   { label: sound.isMuted ? words.menu.unmute : words.menu.mute, open: () => sound.toggle() },
   { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
   { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
 const tv = new Tv(game, standings, members, tableParts.dice, sound);
-const nights = new Nights(game);
+const nights = new Nights(game, (record) => rolls.open(record));
 game.addEventListener('invitation', () => void tv.showCode());
 connectChat(chat);
 if (!isSandbox()) void watchVersion(node);

@@ -162,7 +162,7 @@ function readClosing(wanted) {
     received: [...document.querySelectorAll('#closing-standings tbody th')].map(({ textContent }) =>
       Number(/received\s(\d+)/.exec(textContent)?.[1] ?? 0),
     ),
-    bank: rows('#closing-bank')[0]?.at(-1),
+    bank: rows('#closing [data-row="bank"]')[0]?.at(-1),
     season: rows('#closing-season tbody tr'),
   };
   return !wanted || JSON.stringify(tables) === wanted ? tables : null;

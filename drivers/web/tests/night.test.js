@@ -226,7 +226,7 @@ async function closingOn(page) {
         chips: number(cells[3]),
         net: number(cells[4]),
       })),
-      bank: number(document.querySelector('#closing-bank .net')),
+      bank: number(document.querySelector('#closing [data-row="bank"] .net')),
       hand: { shooter: data('closing-hand').player, rolls: number(document.querySelector('#closing-hand b')) },
       win: number(document.querySelector('#closing-win b')) || 0,
       winners: data('closing-win').player?.split(' ').sort() ?? [],

@@ -85,6 +85,10 @@ test('a tournament ends on the same podium on both screens, and the rematch star
   await shows(phone, '#closing', /scores checked/i);
   await phone.locator('#closing-rematch').waitFor();
   await shoot(page, 'room-podium');
+  await press(page, '#strip');
+  await press(page, '#tour button:text-is("Verify roll")');
+  await shows(phone, '#verdict', 'checks out');
+  await phone.locator('#proof-sheet .sheet-close').click();
 
   await phone.locator('#closing-rematch').click();
   await phone.locator(WAY).click();

@@ -39,6 +39,7 @@ async function rejoin(node) {
   ofGame.set('trail', null);
   ofGame.set('claims', null);
   ofGame.set('night', null);
+  ofGame.set('previous-night', null);
   // The host's signed records stay, because the restore may have lost them.
   ofGame.set('witness', null);
   new Book(node.condition.network, node.key.peer).clear();

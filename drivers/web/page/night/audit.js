@@ -18,6 +18,8 @@ export class Audit {
   #changed;
   /** @type {NightRecord[]} */
   #records = [];
+  /** The record whose rolls are not fetched. @type {NightRecord | null} */
+  #idle = null;
   /** The nights that the node knows of. */
   #chosen = '';
   /** The records for which a roll is being fetched. @type {Set<NightRecord>} */
@@ -30,9 +32,14 @@ export class Audit {
     node.addEventListener('change', () => this.#read());
   }
 
-  /** Checks these nights from now on. @param {NightRecord[]} records The latest last. */
-  follow(records) {
-    this.#records = records;
+  /**
+   * Checks these nights from now on.
+   *
+   * @param {NightRecord[]} records The latest last.
+   * @param {NightRecord | null} idle One of them that is not on screen. Its rolls would delay those of the table.
+   */
+  follow(records, idle) {
+    [this.#records, this.#idle] = [records, idle];
     this.#read();
   }
 
@@ -49,7 +56,7 @@ export class Audit {
     for (const record of this.#records) {
       const report = node.nightReport(record.night.started_ms);
       if (record.updateReport(report)) this.#changed(record);
-      if (report?.wanted_roll) void this.#fetch(record, report.wanted_roll);
+      if (report?.wanted_roll && record !== this.#idle) void this.#fetch(record, report.wanted_roll);
     }
   }
 

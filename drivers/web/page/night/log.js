@@ -75,10 +75,11 @@ export class RollLog {
 
   /** The number of rounds from the night's earliest possible one to the newest that is known. */
   get span() {
-    return this.#newest + 1 - this.#first;
+    return this.last + 1 - this.#first;
   }
 
-  get #newest() {
+  /** The latest round that is known; below `first` if there is none. */
+  get last() {
     return Math.max(this.#first - 1, ...this.#entries.keys());
   }
 
@@ -114,15 +115,15 @@ export class RollLog {
       return roll !== null && (this.add(roll) || this.#knows(round));
     };
     if (hasClosed) await this.#findLast(exists);
-    let round = this.#newest;
+    let round = this.last;
     while (round >= this.#first && (await exists(round))) round -= 1;
   }
 
   /** @param {(round: number) => Promise<boolean>} exists */
   async #findLast(exists) {
     // Nodes evict the oldest receipts, so the first may be gone.
-    for (let round = 1; this.#newest === 0 && round <= MAX_ROLLS; round *= 2) await exists(round);
-    const start = this.#newest;
+    for (let round = 1; this.last === 0 && round <= MAX_ROLLS; round *= 2) await exists(round);
+    const start = this.last;
     if (start === 0) return;
     // The first steps are single, because the last receipts were pushed and need no connection.
     let [found, absent] = [start, Infinity];

@@ -2,7 +2,7 @@
 /**
  * Follows a hosted game from night to night. It records the rolls while the table is open, shows the closing screen
  * once it has closed, and goes to the next night's table. The same screen stands in for the table while the host has
- * stopped, and shows a night whose end the page has missed.
+ * stopped, and shows a night whose end the page has missed. The previous night stays available in a sheet.
  *
  * @module
  */
@@ -12,9 +12,11 @@ import { hasCode, retry, sleep } from '../node/server.js';
 import { findTables } from '../social/lobby.js';
 import { isNamed, setHost } from '../social/names.js';
 import { words } from '../text/closing.js';
+import { say } from '../text/format.js';
 import { COLOURS } from '../ui/avatar.js';
 import { Audit } from './audit.js';
 import { Closing } from './closing.js';
+import { PreviousSheet } from './previous.js';
 import { NightRecord } from './record.js';
 import { summaryOf } from './summary.js';
 
@@ -38,9 +40,12 @@ const BATCH = 8;
 export class Nights {
   #game;
   #closing;
+  #sheet;
   #audit;
   /** @type {NightRecord | null} */
   #record;
+  /** The last night before that one in which somebody has played. It has ended. @type {NightRecord | null} */
+  #previous;
   /** The previous night, while it is shown before the current one. @type {NightRecord | null} */
   #missed = null;
   /** Whether the page is at the record's closed table. */
@@ -55,18 +60,24 @@ export class Nights {
   /** The standings for which the members were fetched. */
   #described = '';
 
-  /** @param {import('../table/game.js').Game} game */
-  constructor(game) {
+  /** @param {import('../table/game.js').Game} game @param {(record: NightRecord) => void} openRolls */
+  constructor(game, openRolls) {
     const { node } = (this.#game = game);
     this.#closing = new Closing(game, () => this.#dismissMissed());
     this.#record = NightRecord.load(node.condition.network);
+    this.#previous = NightRecord.load(node.condition.network, 'previous-night');
+    this.#sheet = new PreviousSheet(node, () => this.#previous && openRolls(this.#previous));
+    this.#sheet.addEventListener('close', () => this.#check());
     game.night.restore(this.#record);
     this.#audit = new Audit(node, (record) => {
       this.#changed(record);
       game.changed();
     });
     game.addEventListener('change', () => this.#onChange());
-    game.night.addEventListener('change', () => this.#record && this.#changed(this.#record));
+    game.night.addEventListener('change', () => {
+      this.#completePrevious();
+      if (this.#record) this.#changed(this.#record);
+    });
     // The game reads no scene while it is offline.
     let wasOnline = node.condition.online;
     node.addEventListener('change', () => {
@@ -83,6 +94,26 @@ export class Nights {
       this.#add(table, roll);
     });
     setTimeout(() => game.scene || this.#end(), STORED_MS);
+  }
+
+  /** Whether the closing screen has replaced the table. */
+  get isClosingShown() {
+    return this.#closing.isShown;
+  }
+
+  /** The menu's entry for the previous night, if there is one. @returns {import('../menu/menu.js').Entry | false} */
+  get previousEntry() {
+    const record = this.#previous;
+    if (!record) return false;
+    return { label: say(words.previous.title, { n: record.night.night }), open: () => this.#openPrevious(record) };
+  }
+
+  /** @param {NightRecord} record */
+  #openPrevious(record) {
+    this.#sheet.open();
+    this.#check();
+    this.#draw();
+    void this.#fillPrevious(record);
   }
 
   /**
@@ -193,17 +224,31 @@ export class Nights {
     void this.#describe(record);
   }
 
-  /** Shows the end of a night in which somebody has played, unless the page has shown it. @param {NightRecord} before @param {NightRecord} next */
+  /** Keeps a night in which somebody has played, and shows its end unless the page has. @param {NightRecord} before @param {NightRecord} next */
   #leave(before, next) {
-    const isMissed =
-      !before.isSeen && before.host === next.host && next.night.is_open && before.closeBefore(next.night);
-    const { tonight, overall } = before.night;
-    if (before.host === next.host) next.addBettors([], before.bettors.overall);
-    this.#missed = isMissed && tonight.players.some(({ net }) => net !== 0) ? before : null;
-    if (!this.#missed) return;
-    const keys = [...new Set([...tonight.players, ...overall.players].map(({ key }) => key))];
+    const isSameGame = before.host === next.host;
+    const isFollowed = isSameGame && before.closeBefore(next.night);
+    if (isSameGame) next.addBettors([], before.bettors.overall);
+    this.#missed = null;
+    if (before.night.is_open || !before.isPlayed) return;
+    this.#previous = before;
+    before.store('previous-night');
+    if (before.isSeen) return;
+    const keys = before.keys;
     void this.#game.node.company.people(keys).then(() => this.#name(before, keys));
+    if (!isFollowed || !next.night.is_open) return;
+    this.#missed = before;
     if (wantsTv()) setTimeout(() => this.#dismissMissed(), MISSED_TV_MS);
+  }
+
+  /** Adds what the host still knows of the previous night. */
+  #completePrevious() {
+    const [record, previous] = [this.#previous, this.#game.night.terms?.previous];
+    if (!record || previous?.started_ms !== record.night.started_ms) return;
+    const before = JSON.stringify([record.contest, record.bettors]);
+    record.updateContest({ contenders: null, ...previous, isFinal: true });
+    record.addBettors(previous.bettors ?? []);
+    if (JSON.stringify([record.contest, record.bettors]) !== before) record.store('previous-night');
   }
 
   #dismissMissed() {
@@ -212,9 +257,14 @@ export class Nights {
     this.#draw();
   }
 
-  /** Checks the scores of the nights that can be on screen. Any night may turn out to be a tournament. */
+  /** Checks the scores of the nights that can be on screen. One whose end is unknown may turn out to be a tournament. */
   #check() {
-    this.#audit.follow([this.#missed, this.#record].flatMap((record) => record ?? []));
+    const [previous, record] = [this.#previous, this.#record];
+    if (!record) return;
+    // The node would keep asking for the signed record of an ordinary night, which has none.
+    const isChecked = previous && !previous.isOf(record.host, record.night) && (this.#missed || previous.tournament);
+    const isShown = this.#missed !== null || this.#sheet.isOpen;
+    this.#audit.follow(isChecked ? [previous, record] : [record], isShown ? null : previous);
   }
 
   /** Shows the record's table, or else its closing screen. */
@@ -251,28 +301,13 @@ export class Nights {
   /** Shows, updates or hides the closing screen. */
   #draw() {
     const { node, night } = this.#game;
+    if (this.#sheet.isOpen && this.#previous) this.#sheet.show(this.#summaryOf(this.#previous));
     const record = this.#missed ?? (this.#hasEnded || night.isStopped ? this.#record : null);
     const standings = (this.#hasEnded && record?.standings) || null;
     const isNews = standings && JSON.stringify(standings) !== JSON.stringify(node.company.ended);
     node.company.ended = standings;
     if (!record) return this.#closing.hide();
-    const isMissed = record === this.#missed;
-    const previous = night.terms?.previous;
-    if (previous?.started_ms === record.night.started_ms) {
-      record.updateContest({ contenders: null, ...previous, isFinal: true });
-      record.addBettors(previous.bettors ?? []);
-    }
-    const isLoading = !isMissed && this.#filled !== this.#fillKey(record);
-    const { name, online: isOnline } = node.condition;
-    const summary = summaryOf(record, {
-      own: node.key.peer,
-      name,
-      isLoading,
-      isOnline,
-      isMissed,
-      wins: night.terms?.wins,
-    });
-    this.#closing.show(summary);
+    this.#closing.show(this.#summaryOf(record));
     if (this.#hasEnded && !record.isSeen && !document.hidden) {
       record.isSeen = true;
       record.store();
@@ -280,9 +315,19 @@ export class Nights {
     if (isNews) this.#game.changed();
   }
 
+  /** @param {NightRecord} record */
+  #summaryOf(record) {
+    const { node, night } = this.#game;
+    const isMissed = record !== this.#record;
+    const isLoading = !isMissed && this.#filled !== this.#fillKey(record);
+    const { name, online: isOnline } = node.condition;
+    return summaryOf(record, { own: node.key.peer, name, isLoading, isOnline, isMissed, wins: night.terms?.wins });
+  }
+
   /** Stores and redraws a record that has changed. @param {NightRecord} record */
   #changed(record) {
     if (record === this.#record) record.store();
+    if (record === this.#previous) record.store('previous-night');
     this.#draw();
   }
 
@@ -312,12 +357,10 @@ export class Nights {
   async #fill() {
     const record = this.#record;
     if (!record || this.#isFilling || this.#filled === this.#fillKey(record)) return;
-    const { table, is_open: wasOpen } = record.night;
+    const wasOpen = record.night.is_open;
     const fetchRoll = async (/** @type {number} */ round) => {
       if (record !== this.#record) throw new Error('the night is over');
-      return this.#game.node.company
-        .roll(table, round)
-        .catch((error) => (hasCode(error, 'not_found') ? null : Promise.reject(error)));
+      return this.#fetchRoll(record, round);
     };
     this.#isFilling = true;
     const isDone = await record.log.fill(fetchRoll, !wasOpen).then(
@@ -328,6 +371,27 @@ export class Nights {
     if (wasOpen !== record.night.is_open) return void this.#fill();
     if (isDone) this.#filled = this.#fillKey(record);
     this.#changed(record);
+  }
+
+  /** Fetches the previous night's rolls while its sheet is open. After an error, opening it again is the retry. @param {NightRecord} record */
+  async #fillPrevious(record) {
+    const fetchRoll = async (/** @type {number} */ round) => {
+      if (!this.#sheet.isOpen || record !== this.#previous) throw new Error('the night is no longer shown');
+      const roll = await this.#fetchRoll(record, round);
+      // The next night may have kept the table.
+      if (!roll || roll.time_ms >= (this.#record?.night.started_ms ?? Infinity)) return null;
+      if (record.log.add(roll)) this.#game.changed();
+      return roll;
+    };
+    await record.log.fill(fetchRoll, true).catch(() => {});
+    this.#changed(record);
+  }
+
+  /** Resolves with `null` if there is no such receipt. @param {NightRecord} record @param {number} round */
+  #fetchRoll({ night }, round) {
+    return this.#game.node.company
+      .roll(night.table, round)
+      .catch((error) => (hasCode(error, 'not_found') ? null : Promise.reject(error)));
   }
 
   /** Fetches the members' names, and after the close their balances. @param {NightRecord} record */

@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * What the page knows of a game's latest night. One record is stored per network.
+ * What the page knows of a game's night. Two records are stored per network: the latest night, and the last one
+ * before it in which somebody has played.
  *
  * @module
  */
@@ -14,6 +15,7 @@ import { isReadable } from './rules.js';
 /** @typedef {import('../../types.js').Report} Report */
 /** @typedef {import('../../types.js').Tournament} Tournament */
 /** @typedef {{name: string, colour: number, balance: number | null}} Member `balance` is from after the table closed. */
+/** @typedef {'night' | 'previous-night'} Slot The name under which a record is stored. */
 
 const VERSION = 1;
 /** A longer record is stored without its rolls. 500 rolls of 12 players take about 50,000 characters. */
@@ -49,8 +51,8 @@ export class NightRecord {
     this.log = new RollLog(night.started_ms);
   }
 
-  /** Returns `null` if the stored record is missing, damaged, or of another version or network. @param {string} network */
-  static load(network) {
+  /** Returns `null` if the stored record is missing, damaged, or of another version or network. @param {string} network @param {Slot} slot */
+  static load(network, slot = 'night') {
     try {
       const {
         version,
@@ -66,7 +68,7 @@ export class NightRecord {
         isSeen,
         leadMs,
         report,
-      } = JSON.parse(ofGame.get('night') ?? '');
+      } = JSON.parse(ofGame.get(slot) ?? '');
       const rows = [...night.tonight.players, ...night.overall.players];
       if (
         version !== VERSION ||
@@ -90,7 +92,8 @@ export class NightRecord {
     }
   }
 
-  store() {
+  /** @param {Slot} slot */
+  store(slot = 'night') {
     const { network, host, night, name, log, bettors, contest, stoppedAt, isSeen, leadMs, report } = this;
     const brief = {
       version: VERSION,
@@ -107,7 +110,7 @@ export class NightRecord {
       report,
     };
     const whole = JSON.stringify({ ...brief, log });
-    if (whole.length > MAX_LENGTH || !ofGame.set('night', whole)) ofGame.set('night', JSON.stringify(brief));
+    if (whole.length > MAX_LENGTH || !ofGame.set(slot, whole)) ofGame.set(slot, JSON.stringify(brief));
   }
 
   /** Whether this is the record of that night. @param {string} host @param {Night} night */
@@ -206,6 +209,18 @@ export class NightRecord {
   get story() {
     const { story, awards = [] } = this.report ?? {};
     return story ? { ...story, awards } : null;
+  }
+
+  /** Whether a bet or a tournament's come-out has been decided. */
+  get isPlayed() {
+    const hasResults = this.night.tonight.players.some(({ net }) => net !== 0);
+    return hasResults || this.bettors.tonight.length > 0 || Boolean(this.tournament?.played);
+  }
+
+  /** The keys of the game's members, tonight's players first, and of the host. */
+  get keys() {
+    const { tonight, overall } = this.night;
+    return [...new Set([...[...tonight.players, ...overall.players].map(({ key }) => key), this.host])];
   }
 
   /** Whether a tournament's scores are the last, even if it has ended early. */

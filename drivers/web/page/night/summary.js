@@ -122,6 +122,7 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
     isScored,
     isFinale: isScored && !night.is_open,
     check: checkOf(record, nameOf),
+    isSigned: report !== null,
     hasProof: Boolean(record.report?.has_proof),
     startedMs: night.started_ms,
     rows,

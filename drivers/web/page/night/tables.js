@@ -31,8 +31,14 @@ export function standingsOf({ kind, rows, others, bank, winners }) {
   // Balances are fetched only at a closed table.
   const hasChips = kind === 'final' || rows.some((row) => row.chips !== null);
   const heads = [rows.some(({ brought }) => brought) ? words.putIn : words.boughtIn, ...(hasChips ? [text.chips] : [])];
-  const rest = (/** @type {string} */ id, /** @type {string} */ name, /** @type {number} */ net) =>
-    h('tr', { id, 'data-net': net }, h('td'), h('th', { scope: 'row', colspan: 1 + heads.length }, name), netCell(net));
+  const rest = (/** @type {string} */ row, /** @type {string} */ name, /** @type {number} */ net) =>
+    h(
+      'tr',
+      { 'data-row': row, 'data-net': net },
+      h('td'),
+      h('th', { scope: 'row', colspan: 1 + heads.length }, name),
+      netCell(net),
+    );
   const players = rows.map((row) =>
     playerRow(
       row,
@@ -48,12 +54,7 @@ export function standingsOf({ kind, rows, others, bank, winners }) {
       h('caption', { class: 'heard' }, kind === 'stopped' ? words.stopped.standings : words.standings),
       headOf([...heads, text.net]),
       h('tbody', {}, ...players),
-      h(
-        'tfoot',
-        {},
-        others !== 0 && rest('closing-others', text.others, others),
-        rest('closing-bank', text.bank, bank),
-      ),
+      h('tfoot', {}, others !== 0 && rest('others', text.others, others), rest('bank', text.bank, bank)),
     ),
     unlisted(rows),
   ];

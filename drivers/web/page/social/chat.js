@@ -39,6 +39,8 @@ export class Chat extends EventTarget {
   #room = '';
   /** Oldest first. @type {Line[]} */
   #lines = [];
+  /** The muted and removed players, whose earlier messages are hidden too. A closed table no longer lists them. @type {string[]} */
+  #silenced = [];
   /** The rows on screen, so that screen readers hear each message once. @type {Map<Line, HTMLElement>} */
   #rows = new Map();
   #shown = '';
@@ -103,27 +105,28 @@ export class Chat extends EventTarget {
     return this.#game.node.company.latest(this.#game.id);
   }
 
-  /** The muted and removed players, whose earlier messages are hidden too. */
-  get #silenced() {
-    const hosting = this.#scene?.table.hosting;
-    return [...(hosting?.muted ?? []), ...(hosting?.removed ?? [])];
+  /** The table whose chat is shown. After a night, that is its closed table. */
+  get #table() {
+    const { closed } = this.#game.night;
+    return closed ? { id: closed.night.table, owner: closed.host } : (this.#scene?.table ?? null);
   }
 
   get #visible() {
-    const silenced = this.#silenced;
-    return this.#scene ? this.#lines.filter(({ from }) => !silenced.includes(from)) : [];
+    return this.#table ? this.#lines.filter(({ from }) => !this.#silenced.includes(from)) : [];
   }
 
   #update() {
-    const { node } = this.#game;
-    const scene = this.#scene;
-    if (scene) this.#collect(scene.table, scene.you.key);
+    const { node, night } = this.#game;
+    const [scene, table] = [this.#scene, this.#table];
+    if (table) this.#collect(table, scene?.you.key ?? node.condition.peer);
     const lines = this.#visible;
     const authors = [...new Set(lines.map(({ from }) => from))];
     const people = authors.map((key) => node.company.person(key));
     const canWrite = Boolean(scene && (scene.host.isYou || scene.players.some(({ isYou }) => isYou)));
     const isMuted = this.#silenced.includes(scene?.you.key ?? '');
-    const shown = JSON.stringify([lines, people, canWrite, isMuted, this.#sheet.isOpen]);
+    const isRemoved = scene?.table.hosting?.removed.includes(scene.you.key);
+    const why = words.chat[night.closed ? 'closed' : isRemoved ? 'removed' : isMuted ? 'muted' : 'watching'];
+    const shown = JSON.stringify([lines, people, canWrite, why, this.#sheet.isOpen]);
     if (shown === this.#shown) return;
     this.#shown = shown;
     void node.company.people(authors).then(() => this.#update());
@@ -131,8 +134,7 @@ export class Chat extends EventTarget {
     this.#reactions.hidden = this.#form.hidden;
     this.#bubbles?.hideBubbles(this.#silenced);
     this.#readOnly.hidden = !this.#form.hidden;
-    const isRemoved = scene?.table.hosting?.removed.includes(scene.you.key);
-    tell(this.#readOnly, words.chat[isRemoved ? 'removed' : isMuted ? 'muted' : 'watching']);
+    tell(this.#readOnly, why);
     if (this.#sheet.isOpen) this.#draw(lines);
     this.dispatchEvent(new Event('change'));
   }
@@ -142,9 +144,13 @@ export class Chat extends EventTarget {
     const { node } = this.#game;
     const room = `${node.condition.network.slice(0, 16)}.${table}`;
     if (room !== this.#room) {
-      const stored = loadList(STORED).find((other) => other.room === room)?.lines;
-      [this.#room, this.#lines] = [room, Array.isArray(stored) ? stored.filter(isLine) : []];
+      const { lines, silenced } = loadList(STORED).find((other) => other.room === room) ?? {};
+      this.#room = room;
+      this.#lines = Array.isArray(lines) ? lines.filter(isLine) : [];
+      this.#silenced = Array.isArray(silenced) ? silenced : [];
     }
+    const [scene, before] = [this.#scene, String(this.#silenced)];
+    if (scene) this.#silenced = [...(scene.table.hosting?.muted ?? []), ...(scene.table.hosting?.removed ?? [])];
     const known = new Set(this.#lines.map(idOf));
     const isSignal = (/** @type {{from: string, text: string}} */ { from, text }) =>
       readLine(text, from === owner).is_signal;
@@ -155,9 +161,9 @@ export class Chat extends EventTarget {
     for (const line of added) this.#announced = this.#announced.then(() => this.#announce(line));
     const read = this.#sheet.isOpen && !document.hidden ? this.#lines.filter(({ isUnread }) => isUnread) : [];
     for (const line of read) line.isUnread = false;
-    if (!added.length && !read.length) return;
+    if (!added.length && !read.length && String(this.#silenced) === before) return;
     const others = loadList(STORED).filter((other) => other.room !== room);
-    storeList(STORED, [...others, { room, lines: this.#lines }].slice(-MAX_ROOMS));
+    storeList(STORED, [...others, { room, lines: this.#lines, silenced: this.#silenced }].slice(-MAX_ROOMS));
   }
 
   /** Shows a new message at its author's avatar. @param {Omit<Line, 'isUnread'>} line */
@@ -188,7 +194,7 @@ export class Chat extends EventTarget {
           { class: 'chat-bubble' },
           h('bdi', { class: `coloured ${colourOf(person)}` }, person.isYou ? words.you : person.name),
           ' ',
-          line.from === this.#scene?.host.key && h('b', { class: 'host-mark' }, words.chat.host),
+          line.from === this.#table?.owner && h('b', { class: 'host-mark' }, words.chat.host),
           h('time', { class: 'quiet' }, clock(line.at_ms)),
           h('p', { dir: 'auto' }, line.text),
         ),

@@ -60,10 +60,10 @@ export class Members extends EventTarget {
       : [];
   }
 
-  /** The keys of everybody at the table or in its game, those who are present first. */
+  /** The keys of everybody at the table or in its game, those who are present first. They outlast the table. */
   get keys() {
-    const { scene } = this.#game;
-    if (!scene) return [];
+    const { scene, night } = this.#game;
+    if (!scene) return night.closed?.keys ?? [];
     const members = this.#current?.overall.players.map(({ player }) => player.peer) ?? [];
     return [
       ...new Set([

@@ -19,6 +19,7 @@ import { Sheet } from '../ui/sheet.js';
 /** @typedef {import('../../types.js').Person} Person */
 /** @typedef {import('../../types.js').Shown} Shown */
 /** @typedef {import('../../types.js').Verdict} Verdict */
+/** @typedef {{table: number, round: number}} RollId */
 
 const text = words.proof;
 /** No receipt is larger: a table has at most 32 players with 128 bets. */
@@ -88,7 +89,7 @@ function decoded(bytes) {
   return json.startsWith('{') ? new TextEncoder().encode(json) : bytes;
 }
 
-/** It also opens when the game fires `prove`, with a round as `detail`. */
+/** It also opens when the game fires `prove`, with a `RollId` as `detail`. */
 export class Proof {
   #game;
   #sheet = new Sheet('proof-sheet', text.title);
@@ -120,17 +121,24 @@ export class Proof {
       this.#result,
       h('div', { class: 'field' }, h('label', { for: file.id }, text.file), file),
     );
-    game.addEventListener('prove', (event) => this.open(/** @type {CustomEvent<number>} */ (event).detail));
+    game.addEventListener('prove', (event) => this.open(/** @type {CustomEvent<RollId>} */ (event).detail));
   }
 
-  /** @param {number} [round] The latest roll if missing. */
-  open(round) {
-    const scene = this.#game.node.company.latest(this.#game.id);
-    const chosen = round ?? (scene ? scene.table.round - 1 : 0);
+  /** @param {RollId | null} roll */
+  open(roll = this.#latest) {
     this.#sheet.open();
-    if (scene && chosen > 0)
-      void this.#run(say(text.checking, { n: chosen }), () => this.#checkRoll(scene.table.id, chosen));
+    if (roll) void this.#run(say(text.checking, { n: roll.round }), () => this.#checkRoll(roll.table, roll.round));
     else void this.#run(words.loading, () => this.#withoutReceipt(text.none));
+  }
+
+  /** The latest roll of the table, or of the night that has ended. @returns {RollId | null} */
+  get #latest() {
+    const { id, node, night } = this.#game;
+    const { closed } = night;
+    if (closed) return closed.log.size ? { table: closed.night.table, round: closed.log.last } : null;
+    // Only the game's own scene has the roll that is closing the table.
+    const seat = this.#game.seat ?? node.company.latest(id)?.seat;
+    return seat && seat.round > 1 ? { table: seat.table, round: seat.round - 1 } : null;
   }
 
   /** @param {string} meanwhile @param {() => Promise<Child[]>} check Returns the headline, then the rest. */

@@ -40,7 +40,7 @@ export function connectHeader(game) {
     const label = deceived ? header.unverified : header.verified;
     redraw(verified, label, () => [icon(deceived ? 'warning' : 'shield'), h('span', {}, label)]);
     mark(verified, {
-      hidden: !game.scene,
+      hidden: !game.scene && !game.night.closed?.log.size,
       'data-bad': deceived,
       'aria-label': deceived ? label : header.verifiedLabel,
     });

@@ -43,6 +43,7 @@ export const words = {
     react: 'Reactions',
     reactions: { '👍': 'Thumbs up', '🎉': 'Hooray', '🔥': 'Hot', '😂': 'Laugh', '😱': 'Oh no', '🍀': 'Good luck' },
     watching: 'You are watching. Take a seat to join in.',
+    closed: 'The table has closed. The chat opens again with the next night.',
     muted: 'The host has muted you. You can still read along.',
     removed: 'The host has removed you from this table.',
     tooLong: 'That message is too long. Make it shorter.',
@@ -82,6 +83,9 @@ export const words = {
   rolls: {
     title: 'Rolls',
     none: 'No rolls yet.',
+    ofNight: 'Rolls of night {n}',
+    notRolled: 'This device knows no rolls of this night.',
+    incomplete: 'Some rolls are not available.',
     roll: 'Roll {n}',
     dice: '{a} and {b}, total {total}.',
     proof: 'Proof',
