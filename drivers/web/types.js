@@ -53,45 +53,56 @@
 /** @typedef {{players: {key: string, bought_in: number, net: number}[], others_net: number, bank_net: number}} NightResults Highest `net` first. */
 
 /**
- * The terms that the host's program adds to a night. They are not proved. A node other than the host's knows only those
- * that are announced in the chat.
+ * What the node has of a night (`Page::night_report`).
  *
- * @typedef {object} NightTerms
- * @property {number} table
- * @property {number} started_ms
- * @property {number} [lead_ms] How far block time was ahead of the node's clock then. Releases up to 0.5.0 leave it out.
- * @property {number | null} first_round A table can serve several nights.
- * @property {{rolls: number, last_round: number} | null} goal
- * @property {{limit: number, max_bought_in?: number} | null} rebuys A notice has no amount.
- * @property {Hold | null} hold
- * @property {{round: number, players: Record<string, number>} | null} next_break The earliest round, and each player's earliest time.
- * @property {boolean} [breaks_off] Any node knows it. Releases up to 0.5.0 leave it out.
- * @property {string[] | null} bettors The players who have had a bet decided tonight.
- * @property {string[] | null} season_bettors
- * @property {string[]} [bots]
- * @property {Record<string, number> | null} closed Tonight's players and their buy-ins when the table closed.
- * @property {boolean} [lobby] Whether the night waits for its start. Releases up to 0.5.0 leave out this and the rest.
- * @property {number | null} [equal_chips] The chips to which the host tops up each player.
- * @property {Record<string, number>} [brought] The chips that each player had before that.
- * @property {Contest['contenders']} [contenders]
- * @property {Contest['received']} [received]
- * @property {Tournament | null} [tournament] Releases up to 0.6.0 leave out this and `offline`.
- * @property {string[]} [offline] The players who have lost their connection to the host, by key or prefix.
- * @property {Record<string, number>} [wins] The tournaments that each member has won. This and the next two are left out if empty.
- * @property {string[]} [holders] The winners of the latest finished tournament.
- * @property {string[]} [rematch] The players who have asked for a rematch.
- * @property {(Partial<Contest> & {started_ms: number, bettors?: string[]}) | null} [previous] The night before.
+ * @typedef {object} NightReport
+ * @property {NightView} view
+ * @property {Report | null} report `null` unless it is a tournament that has started.
+ * @property {number | null} wanted_roll The round whose receipt the node needs next.
  */
 
 /**
- * The host's additions to a night's standings. A key may be shortened to a prefix.
+ * A night as its host has signed it, with the page's own scores once it has them (`protocol::night::NightView`).
  *
- * @typedef {object} Contest
- * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
- * @property {Record<string, number>} received The chips that each player has received from others.
+ * @typedef {object} NightView
+ * @property {NightPlan} plan
+ * @property {SignedResults} results
+ * @property {string[]} bots
+ * @property {string[]} season_bettors The members who have bet on some night, although their winnings do not show it.
+ * @property {number} lead_ms How far block time was ahead of the host's clock when the night started.
+ */
+
+/**
+ * @typedef {object} NightPlan
+ * @property {number | null} first_round A table can serve several nights.
+ * @property {{rolls: number, last_round: number} | null} goal
+ * @property {{limit: number, max_bought_in: number} | null} rebuys
+ * @property {Hold | null} hold
+ * @property {{round: number, players: Record<string, number>} | null} next_break The earliest round, and each player's earliest time.
+ * @property {boolean} breaks_off
+ * @property {boolean} lobby Whether the night waits for its start.
+ * @property {number | null} equal_chips The chips to which the host tops up each player.
+ * @property {Record<string, number>} brought The chips that each player had before that.
  * @property {Tournament | null} tournament
- * @property {boolean} isFinal Whether the host's node has reported it after the close.
- * @property {Record<string, number>} brought With equal chips, what each player had before the top-up.
+ * @property {string[]} offline The players who have lost their connection to the host.
+ * @property {Record<string, number>} colours
+ * @property {Record<string, number>} wins The tournaments that each member has won.
+ * @property {string[]} holders The winners of the latest finished tournament.
+ * @property {string[]} rematch The players who have asked for a rematch.
+ * @property {number | null} stopped_ms The block time at which the host's program was stopped, until it runs again.
+ */
+
+/**
+ * The inputs of the places that the chain does not show.
+ *
+ * @typedef {object} SignedResults
+ * @property {number} started_ms
+ * @property {string[]} bettors The players who have had a bet decided.
+ * @property {Record<string, number> | null} closed The players and their buy-ins when the table closed.
+ * @property {Record<string, number>} [nets] Their net winnings then.
+ * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
+ * @property {Record<string, number>} received The chips that each player has received from outside the game.
+ * @property {Tournament | null} [tournament]
  */
 
 /**
@@ -102,9 +113,9 @@
  * @property {number[]} stakes The line bet that is due in each round.
  * @property {number} come_outs The number of come-outs in each round.
  * @property {number} played The number of come-outs whose line bets are decided.
- * @property {number | null} next_roll The table's round of the first roll that the scores lack; `null` in a notice.
- * @property {Record<string, Score>} scores By key or prefix. It is empty until the first roll.
- * @property {boolean} [is_fair] Whether it has the fair terms. A notice does not say.
+ * @property {number | null} next_roll The table's round of the first roll that the scores lack.
+ * @property {Record<string, Score>} scores By key. It is empty until the first roll.
+ * @property {boolean} [is_fair] Whether it has the fair terms.
  * @property {boolean} [has_ended] Whether the table has closed.
  * @property {string[]} [banned]
  */
@@ -118,8 +129,7 @@
  * @property {string} summary
  * @property {string[]} alarms The points in which the host is wrong.
  * @property {string[]} claims The inputs of the scores that rest on the host's word.
- * @property {number | null} wanted_roll The round whose receipt the check needs next.
- * @property {boolean} has_proof Whether the node has all that the result's file needs.
+ * @property {number | null} missing_receipts The number that the result's file still lacks; `null` until all rolls are verified.
  * @property {Omit<Story, 'awards'> | null} [story] A stored report may lack this and `awards`.
  * @property {Award[]} [awards]
  */
@@ -143,7 +153,8 @@
  * @property {string} key
  * @property {'big_win' | 'comeback' | 'hot_shooter' | 'streak' | 'front_runner' | 'contrarian' | 'high_roller'
  *   | 'hard_luck' | 'reliable' | 'spectator'} type
- * @property {number} value
+ * @property {string} title
+ * @property {string} fact
  */
 /** @typedef {{score: number, missed: number, skipped: number}} Score `missed` counts chips, and `skipped` come-outs. */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */
@@ -165,7 +176,7 @@
  * @property {string} key The public key.
  * @property {string} name A label that no other player has, such as `anna` or `anna#3fa9`. The page's
  *   own player has their name here too, not "You".
- * @property {number} colour 0 to 11. The first 12 players at the table have different ones.
+ * @property {number} colour From the night's plan. The first 12 players have different ones.
  * @property {boolean} isYou
  */
 

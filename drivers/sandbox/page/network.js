@@ -27,7 +27,7 @@ import { clock } from './clock.js';
 /** @typedef {{height: number, votes: [Vote, Vote]}} Conviction */
 /** @typedef {{validator: number, from: number | null, height: number}} Fetched */
 /** @typedef {{reporter: number, validator: number, what: string}} Evidence */
-/** @typedef {import('../../web/types.js').NightTerms} NightTerms */
+/** @typedef {{table: number, closed: object | null}} Night `closed` is set once the table has closed. */
 /** @typedef {{kind: 'download' | 'browser' | 'trap', detail: string}} Failure */
 /**
  * @typedef {{link: number, dial: number} | {link: number, frame: Uint8Array} | {link: number} |
@@ -37,7 +37,7 @@ import { clock } from './clock.js';
 /**
  * @typedef {{link: number, frame: Uint8Array} | {link: number, isOpen: boolean} | {ticket: string} | {network: Status} |
  *   {view: View} | {evidence: Evidence} | {conviction: Conviction} | {fetched: Fetched} | {failure: Failure} |
- *   {night: NightTerms}} Report
+ *   {night: Night}} Report
  */
 
 export const VALIDATORS = [0, 1, 2, 3];
@@ -45,13 +45,13 @@ const MTU = 65_535;
 /** The module changes no older view. */
 const MAX_VIEWS = 200;
 
-/** Fires `change`, `view`, `night` and `control`, and once `failed`, which has a `detail`. */
+/** Fires `change`, `view` and `control`, and once `failed`, which has a `detail`. */
 export class Network extends EventTarget {
   /** `null` until the module runs. @type {Status | null} */
   status = null;
   /** The visitor's invitation, once the table is open. @type {string | null} */
   ticket = null;
-  /** The house's word on the latest tournament. @type {NightTerms | null} */
+  /** The latest tournament. @type {Night | null} */
   night = null;
   /** Whether the visitor has used any control. */
   wasControlled = false;
@@ -184,7 +184,6 @@ export class Network extends EventTarget {
       this.dispatchEvent(new Event('view'));
     } else if ('night' in report) {
       this.night = report.night;
-      this.dispatchEvent(new Event('night'));
     } else if ('failure' in report) this.fail(report.failure);
     else {
       if ('network' in report) this.#follow(report.network);

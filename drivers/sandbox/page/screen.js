@@ -2,7 +2,7 @@
 /**
  * The phone or the TV, in a frame of the room: the ordinary page with a light node of its own.
  *
- * The house has no node, so the two requests that a page makes of its host go to the worker instead.
+ * The house has no node, so a request for a rematch goes to the worker instead.
  *
  * @module
  */
@@ -41,10 +41,7 @@ export function showScreen(connection) {
   handOver(network, {
     isTv,
     async attach(game) {
-      // The copy belongs to this frame, whose page may change it.
-      game.node.nightTerms = async () => structuredClone(network.night);
       game.node.askForRematch = async () => network.askForRematch();
-      network.addEventListener('night', () => void game.night.refresh());
       if (isTv) return;
       const entrant = new Entrant(network, game, onStandIn);
       connection.takeOver = () => entrant.takeOver();

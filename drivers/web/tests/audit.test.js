@@ -109,8 +109,8 @@ test('a page that was closed meanwhile catches a host that changes the stakes, a
   await shoot(tv, 'alarm');
 });
 
-test('a freed seat’s bet rests on the host’s word, and its player objects if that changes', async (t) => {
-  const { night, pages } = await begin(t, 8, 'Ben', 'Maya');
+test('an offline player’s stake has its roll, so nothing rests on the host’s word', async (t) => {
+  const { night, pages } = await begin(t, 1, 'Ben', 'Maya');
   const [ben, maya] = pages;
   await stake(maya, 'cautious');
   // Her page sends Ready once it knows that the bet is final.
@@ -121,20 +121,19 @@ test('a freed seat’s bet rests on the host’s word, and its player objects if
   await stake(ben, 'contrary');
   await playUntil([ben], 1);
   await maya.goto(address);
-  await maya.locator('#goal[data-played="1"]').waitFor();
-  await Promise.all(pages.map(hasChecked));
-
-  await edit(night, /"line":10/, '"line":-300');
-  await Promise.all(pages.map((page) => page.reload()));
-  await alarm(ben, 'two records that differ in the freed seat of Maya at roll 1.');
-  await press(maya, '#standings[data-check="alarm"]');
-  const objection = "you had 300 on Don't pass when your seat was freed before roll 1, but this device had 10 on Pass.";
-  await maya.locator('#standings-sheet .score-alarm', { hasText: objection }).waitFor();
-
-  await night.command('table', 'close', '1');
-  await ben.locator('#closing[data-kind="final"] .score-alarm').waitFor();
-  await ben.locator('#closing-claims', { hasText: "Maya was offline at roll 1, with 300 on Don't pass" }).waitFor();
-  await shoot(ben, 'alarm-closing');
+  for (const played of [2, 3]) {
+    await Promise.all([stake(ben, 'contrary'), stake(maya, 'cautious')]);
+    await playUntil(pages, played);
+  }
+  for (const page of pages) {
+    await page.locator('#closing .score-check', { hasText: 'Final scores checked' }).waitFor();
+    assert.equal(await page.locator('.score-alarm, #closing-claims').count(), 0);
+  }
+  const { players } = (await night.command('standings')).tonight;
+  assert.deepEqual(
+    players.filter((/** @type {any} */ { place }) => place).map((/** @type {any} */ { missed }) => missed),
+    [0, 0],
+  );
 });
 
 test('a page checks a night that has ended in its absence, after the next has begun', async (t) => {

@@ -16,6 +16,7 @@ import { Night } from './network.js';
 import { PHONE, WIDE, arrive, atTable, choose, go, place, visit, wrong } from './people.js';
 import { keyOf, scene } from './scenes.js';
 import { SIZES, Screens, audit, drawn, show } from './screens.js';
+import { signed } from './signed.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('../types.js').Roll} Roll */
@@ -185,12 +186,27 @@ test('the figures of a night', async () => {
   );
 });
 
+/** A key that stands for a short name. @param {string} name */
+const keyFor = (name) => (name === HOST ? HOST : Buffer.from(name.padEnd(32)).toString('hex'));
+
+/** @template T @param {Record<string, T>} values By short name. */
+const byKey = (values) => Object.fromEntries(Object.entries(values).map(([name, value]) => [keyFor(name), value]));
+
+/** A closed night. @param {Record<string, number>} nets By short name. @param {object} [terms] */
+function recordOf(nets, terms = {}) {
+  const record = new NightRecord('', HOST, nightOf(byKey(nets)));
+  record.updateSigned(signed(terms));
+  for (const name of Object.keys(nets)) record.members.set(keyFor(name), { name, colour: 0, balance: 0 });
+  return record;
+}
+
+/** @param {NightRecord} record */
+const summarise = (record) => summaryOf(record, { own: '', name: '', isLoading: false });
+
 test('the headline fits ties, losses, one player and nobody', () => {
   const headline = (/** @type {Record<string, number>} */ nets) => {
-    const record = new NightRecord('', HOST, nightOf(nets));
-    record.addBettors(Object.keys(nets).filter((name) => name !== 'Idle'));
-    for (const name of Object.keys(nets)) record.members.set(name, { name, colour: 0, balance: 0 });
-    const { title, detail } = summaryOf(record, { own: '', name: '', isLoading: false });
+    const bettors = Object.keys(nets).filter((name) => name !== 'Idle');
+    const { title, detail } = summarise(recordOf(nets, { bettors: bettors.map(keyFor) }));
     return `${title}|${detail}`;
   };
   /** @type {Record<string, number>[]} */
@@ -223,50 +239,55 @@ test('the headline fits ties, losses, one player and nobody', () => {
 });
 
 test('only players who bet in time have a place, on the screen and in the CSV file', () => {
-  const record = new NightRecord('', HOST, nightOf({ [HOST]: 9, even: 0, idle: 0, late: -1, a: -5, b: -5, c: -7 }));
-  record.addBettors(['even']);
-  record.updateContest({ contenders: ['ev', 'a', 'b', 'c'], received: { ev: 40 } });
+  const [bettors, contenders] = [['even'], ['even', 'a', 'b', 'c']].map((names) => names.map(keyFor));
+  const terms = { bettors, season_bettors: bettors, contenders, received: byKey({ even: 40 }) };
+  const record = recordOf({ [HOST]: 9, even: 0, idle: 0, late: -1, a: -5, b: -5, c: -7 }, terms);
   const places = (/** @type {'tonight' | 'overall'} */ period) =>
-    ranking(record.standings, period, record).map(({ player, place }) => `${place} ${player.peer}`);
+    ranking(record.standings, period, record).map(({ key, place }) => `${place} ${record.members.get(key)?.name}`);
   assert.deepEqual(places('tonight'), ['1 even', '2 a', '2 b', '4 c', `null ${HOST}`, 'null idle', 'null late']);
   assert.deepEqual(places('overall').slice(0, 2), ['1 even', '2 late']);
-  const lines = standingsCsv(summaryOf(record, { own: '', name: '', isLoading: false })).split('\r\n');
+  const lines = standingsCsv(summarise(record)).split('\r\n');
   assert.deepEqual(
     lines
       .slice(1, -2)
       .map((line) => JSON.parse(`[${line}]`))
-      .map(([, , place, , key, , , , , , received]) => [place, key, received].join()),
+      .map(([, , place, name, , , , , , , received]) => [place, name, received].join()),
     ['1,even,40', '2,a,0', '2,b,0', '4,c,0', `,${HOST},0`, ',idle,0', ',late,0'],
   );
 });
 
 test('the CSV file has the chips that a player brought, and no idle bank account', () => {
-  const night = nightOf({ [HOST]: 0, a: -5 });
-  night.tonight.players = [
+  const record = recordOf({}, { brought: byKey({ a: 973 }) });
+  const players = [
     { key: HOST, bought_in: 0, net: 0 },
-    { key: 'a', bought_in: 594, net: -5 },
+    { key: keyFor('a'), bought_in: 594, net: -5 },
   ];
-  Object.assign(night.tonight, { others_net: 2, bank_net: 3 });
-  const record = new NightRecord('', HOST, night);
-  record.updateContest({ brought: { a: 973 } });
-  record.members.set('a', { name: 'Ann', colour: 0, balance: 1562 });
-  const csv = standingsCsv(summaryOf(record, { own: '', name: '', isLoading: false }));
-  assert.deepEqual(csv.replaceAll('"', '').trim().split('\r\n'), [
+  record.night.tonight = { players, others_net: 2, bank_net: 3 };
+  record.members.set(keyFor('a'), { name: 'Ann', colour: 0, balance: 1562 });
+  assert.deepEqual(standingsCsv(summarise(record)).replaceAll('"', '').trim().split('\r\n'), [
     'period,kind,place,player,key,brought,bought_in,chips,on_table,net,received,score,missed',
-    'night 3,player,1,Ann,a,973,594,1562,0,-5,0,,',
+    `night 3,player,1,Ann,${keyFor('a')},973,594,1562,0,-5,0,,`,
     'night 3,others,,,,,,,,2,,,',
     'night 3,bank,,,,,,,,3,,,',
   ]);
 });
 
-test('a closed night keeps its results, and the host cannot change who won', () => {
-  const [final, later] = [nightOf({ a: -5, b: -9 }), nightOf({ a: -5, b: -9, late: 0 })];
-  const present = new NightRecord('', HOST, final);
-  assert.equal(present.update(later), false);
-  const latecomer = new NightRecord('', HOST, later);
-  // This list omits the winner, and invents a player and a buy-in.
-  latecomer.freeze({ invented: 500, b: 1e9 });
-  assert.deepEqual([present.night.tonight, latecomer.night.tonight], [final.tonight, final.tonight]);
+test('a closed night keeps its rows, whoever joins or is forgotten later', () => {
+  const terms = { closed: byKey({ a: 500, b: 500 }), nets: byKey({ a: -5, b: -9 }) };
+  const present = recordOf({ a: -5, b: -9 }, terms);
+  assert.equal(present.update(nightOf(byKey({ a: -5, b: -9, late: 0 }))), false);
+  const latecomer = recordOf({ b: -9, late: 0 }, terms);
+  Object.assign(latecomer.night.tonight, { others_net: -5, bank_net: 14 });
+  latecomer.members = present.members;
+  assert.equal(standingsCsv(summarise(latecomer)), standingsCsv(summarise(present)));
+});
+
+test('the host’s list cannot leave out the winner, or change a proved result', () => {
+  const { rows } = summarise(recordOf({ a: -5, b: -9 }, { closed: byKey({ b: 500 }), nets: byKey({ b: 100 }) }));
+  assert.deepEqual(
+    rows.map(({ place, name, net }) => `${place} ${name} ${net}`),
+    ['1 a -5', '2 b -9'],
+  );
 });
 
 /** Finds what is cut off or overlaps on the closing screen. @param {Page} page */

@@ -195,7 +195,7 @@ test('a latecomer sees no table until the tournament has loaded, and learns why 
   const late = at(3, { isPoint: true });
   delete late.terms.tournament.scores[MAYA];
   late.terms.tournament.is_fair = true;
-  /** Holds the night's module back until the page has asked for the terms itself. @param {Page} page */
+  /** Holds the night's module back until the page has read the host's record itself. @param {Page} page */
   const prepare = async (page) => {
     await page.route('**/night/nights.js', async (route) => {
       await page.waitForFunction('window.node?.reads > 0');

@@ -8,6 +8,7 @@
 
 import { Core, Refused, load } from '../page/node/core.js';
 import { Scenes } from '../page/node/scene.js';
+import { signed } from './signed.js';
 
 export { Refused };
 
@@ -52,8 +53,11 @@ export class PageNode extends EventTarget {
 
   checkNights() {}
 
-  nightReport() {
-    return structuredClone(this.answers.report ?? null);
+  /** @param {number} startedMs */
+  nightReport(startedMs) {
+    const { terms, report } = structuredClone(this.answers);
+    if (terms?.started_ms === startedMs) return signed(terms, report);
+    return terms?.previous?.started_ms === startedMs ? signed(terms.previous) : null;
   }
 
   /** @param {import('./scenes.js').Answers} answers */
@@ -118,10 +122,6 @@ export class PageNode extends EventTarget {
 
   async diceWait() {
     return null;
-  }
-
-  async nightTerms() {
-    return structuredClone(this.answers.terms ?? null);
   }
 
   async askForRematch() {

@@ -13,6 +13,7 @@ import { SIZES, Screens, audit, drawn, measure, sent, shoot, show } from './scre
 
 const [MAYA, HOST, BERT, CHLOE] = [keyOf(0), keyOf(1), keyOf(2), keyOf(3)];
 const size = SIZES.small;
+const STOPPED_MS = 5000;
 
 /** @type {Screens} */
 let screens;
@@ -23,10 +24,6 @@ afterAll(() => screens?.close());
 function hosted(answers, terms, nets = { [HOST]: 900, [CHLOE]: 125, [MAYA]: -5 }) {
   return withNight(answers, { goal: { rolls: 120, last_round: 120 }, ...terms }, nets);
 }
-
-/** Says a line as the host's program. @param {Page} page @param {string} text */
-const announce = (page, text, from = HOST) =>
-  page.evaluate(([text, from]) => /** @type {any} */ (window).node.say(1, `[night] ${text}`, from), [text, from]);
 
 /** @param {Page} page @returns {Promise<string[]>} */
 const said = (page) =>
@@ -120,7 +117,6 @@ test('the header has the place and the gap among those who bet, and counts down 
       await page.locator('#goal', { hasText: text }).waitFor();
     }
     await show(page, hosted(scene('comeout', { round: 125 }), { goal: null }));
-    await announce(page, 'no goal');
     await page.locator('#goal:not([data-left])', { hasText: 'Kitchen 2nd, 130 behind Chloe' }).waitFor();
     assert.equal(await page.locator('#chat').getAttribute('aria-label'), 'Chat');
   }));
@@ -154,71 +150,60 @@ test('a player ends a rest by keyboard, and learns why a break or a re-buy is re
     await page.evaluate((member) => void Object.assign(/** @type {any} */ (window).node, { member }), member);
     const broke = scene('comeout', { seat: { balance: 0 } });
     await show(page, hosted(broke, { rebuys: { limit: 2, max_bought_in: 1500 } }));
-    await announce(page, 'limit');
     await page.locator('#go[data-action="rebuy"]').waitFor();
     await show(page, hosted(broke, { rebuys: { limit: 1, max_bought_in: 1000 } }));
-    await announce(page, 'limit');
     await page.locator('#waits', { hasText: 'No re-buys left: tonight’s limit is 1.' }).waitFor();
     assert.deepEqual((await measure(page)).faults, []);
   });
 });
 
-test('a page that cannot request the terms follows the host’s notices', () => {
-  const answers = { ...hosted(scene('point', { hosting: { paused: true } }), {}), terms: undefined };
-  return screens.open(answers, { size }, async (page) => {
+test('the plan comes only from the host’s record, and no chat line changes it', () => {
+  const at = (/** @type {object} */ terms) => hosted(scene('point', { hosting: { paused: true } }), terms);
+  return screens.open({ ...at({}), terms: undefined }, { size }, async (page) => {
     await page.locator('#waits', { hasText: 'paused' }).waitFor();
-    await announce(page, '50 rolls, through roll 50; break until somebody says /back', BERT);
-    await drawn(page);
+    await page.evaluate(`node.say(1, '[night] 50 rolls, through roll 50', '${HOST}')`);
+    await page.locator('#chat[aria-label*="1"]').waitFor();
     assert.equal(await page.locator('#goal[data-left]').count(), 0);
-    await announce(page, '20 rolls, through roll 20; 1 re-buy each; play rests until a player with bets is back');
+    await show(page, at({ goal: { rolls: 20, last_round: 20 }, hold: { kind: 'rest' } }));
     await page.locator('#goal', { hasText: '14 rolls left' }).waitFor();
     await page.locator('#go[data-action="resume"]', { hasText: 'Play on' }).waitFor();
-    await announce(page, 'break until somebody says /back');
+    // The host ends a break for a lobby.
+    await show(page, at({ hold: { kind: 'break' }, lobby: true }));
     await page.locator('#play[data-hold="break"]').waitFor();
-    await page.evaluate(`node.say(1, '[lobby] waiting until the host says that everybody is in', '${HOST}')`);
-    // A page may have missed the start, so a break takes precedence. The host ends it for a lobby.
-    await drawn(page);
     assert.equal(await page.locator('#night-lobby').isVisible(), false);
-    await announce(page, 'no goal, limit or break');
+    await show(page, at({ lobby: true }));
     await page.locator('#night-lobby').waitFor();
   });
 });
 
-for (const [source, terms] of Object.entries({ terms: { breaks_off: true }, 'notices alone': undefined }))
-  test(`a page offers no break while breaks are off, and says why, from ${source}`, () => {
-    const answers = hosted(scene('point', { hosting: {} }), terms ?? {});
-    return screens.open(terms ? answers : { ...answers, terms }, { size }, async (page) => {
-      const say = (/** @type {string} */ text, from = HOST) =>
-        page.evaluate(([text, from]) => /** @type {any} */ (window).node.say(1, text, from), [text, from]);
-      const offers = async () => {
-        await page.locator('#menu').click();
-        await page.locator('#menu-sheet[open]').waitFor();
-        const count = await page.getByRole('button', { name: 'Ask for a break' }).count();
-        await page.keyboard.press('Escape');
-        await page.locator('#menu-sheet[open]').waitFor({ state: 'detached' });
-        return count;
-      };
-      if (!terms) await announce(page, '120 rolls, through roll 120');
-      if (!terms) await say('[breaks] the host has turned breaks off');
-      await page.locator('#goal[data-left]').waitFor();
-      await say('[breaks] the host has turned breaks on', MAYA);
-      assert.equal(await offers(), 0);
-      await say('/break', MAYA);
-      await say('[breaks] the host has turned breaks off');
-      await page.locator('#toast', { hasText: 'The host has turned breaks off.' }).waitFor();
-      await say('[breaks] the host has turned breaks on');
-      assert.equal(await offers(), 1);
-      assert.equal(await page.locator('#chat').getAttribute('aria-label'), 'Chat');
-    });
+test('a page offers no break while breaks are off, and says why', () => {
+  const at = (/** @type {boolean} */ isOff) => hosted(scene('point', { hosting: {} }), { breaks_off: isOff });
+  return screens.open(at(true), { size }, async (page) => {
+    const offers = async () => {
+      await page.locator('#menu').click();
+      await page.locator('#menu-sheet[open]').waitFor();
+      const count = await page.getByRole('button', { name: 'Ask for a break' }).count();
+      await page.keyboard.press('Escape');
+      await page.locator('#menu-sheet[open]').waitFor({ state: 'detached' });
+      return count;
+    };
+    await page.locator('#goal[data-left]').waitFor();
+    assert.equal(await offers(), 0);
+    await page.locator('#chat').click();
+    await page.locator('#say').fill('/break');
+    await page.keyboard.press('Enter');
+    await page.locator('#chat-sheet', { hasText: 'The host has turned breaks off.' }).waitFor();
+    await page.keyboard.press('Escape');
+    await show(page, at(false));
+    assert.equal(await offers(), 1);
+    await choose(page, 'Ask for a break');
+    await show(page, at(true));
+    await page.locator('#toast', { hasText: 'The host has turned breaks off.' }).waitFor();
+    assert.deepEqual(await said(page), ['/break']);
+    await page.locator('#chat').click();
+    assert.equal(await page.locator('.chat-lines li').count(), 0);
   });
-
-test('a notice counts although it arrives before the night is proved', () =>
-  screens.open(scene('point', { hosting: {} }), { size }, async (page) => {
-    await announce(page, '20 rolls, through roll 20');
-    await announce(page, '50 rolls, through roll 50', BERT);
-    await show(page, { ...hosted(scene('point', { hosting: {}, round: 8 }), {}), terms: undefined });
-    await page.locator('#goal', { hasText: '13 rolls left' }).waitFor();
-  }));
+});
 
 test('a night at last week’s table starts without its dice, winnings and count', () => {
   const lastWeek = after(scene('comeout'), [6, 6], 'craps', { Maya: { field: 15 } });
@@ -233,12 +218,11 @@ test('a night at last week’s table starts without its dice, winnings and count
   });
 });
 
-test('the timer stops while the page is offline, and only the host can announce a stop', () =>
+test('the timer stops while the page is offline, and the host’s record tells of a stop', () =>
   screens.open(hosted(scene('point'), {}), { size }, async (page) => {
     const offline = hosted(scene('point', { status: { online: false } }), {});
     await page.locator('#goal[data-left]').waitFor();
     await page.locator('#timer[data-phase="betting"]').waitFor();
-    await announce(page, 'the host has stopped', BERT);
     await show(page, offline);
     await page.locator('#banner', { hasText: 'Reconnecting' }).waitFor();
     await page.locator('#timer[data-phase="idle"]').waitFor();
@@ -247,11 +231,13 @@ test('the timer stops while the page is offline, and only the host can announce 
     await page.keyboard.press('Escape');
 
     // Other validators play on.
-    await show(page, hosted(scene('point'), {}));
-    await announce(page, 'the host has stopped');
-    await drawn(page);
-    assert.equal(await page.locator('#closing').count(), 0);
-    await show(page, offline);
+    const stopped = (/** @type {object} */ status) => hosted(scene('point', { status }), { stopped_ms: STOPPED_MS });
+    for (const status of [{ time_ms: STOPPED_MS }, { time_ms: STOPPED_MS + 60_000, online: false }]) {
+      await show(page, stopped(status));
+      await drawn(page);
+      assert.equal(await page.locator('#closing').count(), 0);
+    }
+    await show(page, stopped({ time_ms: STOPPED_MS, online: false }));
     await page.locator('#closing-winner', { hasText: 'The host has stoppedChloe leads with +125.' }).waitFor();
     await audit(page);
   }));
@@ -259,8 +245,8 @@ test('the timer stops while the page is offline, and only the host can announce 
 test('a stopped night names the season’s absent members, and counts brought chips as put in', () => {
   const at = (/** @type {boolean} */ online) => {
     const answers = hosted(
-      scene('point', { status: { online } }),
-      { equal_chips: 1200, brought: { [MAYA]: 200 } },
+      scene('point', { status: { online, time_ms: STOPPED_MS } }),
+      { equal_chips: 1200, brought: { [MAYA]: 200 }, stopped_ms: STOPPED_MS },
       { [MAYA]: -5 },
     );
     const { tonight } = answers.night;
@@ -273,7 +259,6 @@ test('a stopped night names the season’s absent members, and counts brought ch
   };
   return screens.open(at(true), { size }, async (page) => {
     await page.locator('#goal[data-left]').waitFor();
-    await announce(page, 'the host has stopped');
     await show(page, at(false));
     await page.locator('#closing-season', { hasText: 'Dave' }).waitFor();
     assert.deepEqual(await page.locator('#closing-standings :is(thead, tbody) tr > :nth-child(3)').allTextContents(), [

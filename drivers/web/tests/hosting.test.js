@@ -200,12 +200,10 @@ test('a phone that returns to a tournament never shows the ordinary table, even 
     };
     new MutationObserver(watch).observe(document, { subtree: true, attributes: true });
   });
-  await ben.route('**/keys', (route) => route.abort());
   // The stored night is read only once the table has had its chance to appear.
   await ben.route('**/night/nights.js', async (route) => {
     await ben.waitForFunction(() => document.getElementById('verified')?.hidden === false);
     await ben.evaluate(async () => {
-      await fetch('keys', { method: 'POST' }).catch(() => {});
       for (let frame = 0; frame < 10; frame += 1) await new Promise(requestAnimationFrame);
     });
     await route.continue();

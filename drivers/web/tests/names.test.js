@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
 import { label, learn, setHost } from '../page/social/names.js';
-import { Palette } from '../page/ui/avatar.js';
+import { colourAmong } from '../page/ui/avatar.js';
 
 test('no two players look the same, and nobody passes for you', async () => {
   const players = [
@@ -44,18 +44,13 @@ test('no two players look the same, and nobody passes for you', async () => {
   );
 });
 
-test('twelve players have twelve colours, which stay, and newcomers see the colour that others see', () => {
+test('without a plan, twelve players have twelve colours, and none that a plan has given out', () => {
   for (let table = 0; table < 50; table += 1) {
-    const keys = Array.from({ length: 14 }, (_, seat) => createHash('sha256').update(`${table} ${seat}`).digest('hex'));
-    const tv = new Palette();
-    // The chain lists arrivals by key.
-    const first = keys.map((key, index) => tv.colour(key, keys.slice(0, index + 1).sort()));
-    assert.equal(new Set(first.slice(0, 12)).size, 12);
-    assert.deepEqual(
-      keys.map((key) => tv.colour(key, [...keys].reverse())),
-      first,
-    );
-    const own = keys.slice(0, 12).map((key, index) => new Palette().colour(key, [...keys.slice(0, index).sort(), key]));
-    assert.deepEqual(own, first.slice(0, 12));
+    const keys = Array.from({ length: 12 }, (_, seat) => createHash('sha256').update(`${table} ${seat}`).digest('hex'));
+    const coloursOf = (/** @type {string[]} */ present, planned = {}) =>
+      present.map((key) => colourAmong(key, present, planned));
+    assert.equal(new Set(coloursOf(keys)).size, 12);
+    assert.deepEqual(coloursOf(keys.slice(0, 5)), coloursOf(keys).slice(0, 5));
+    assert.equal(new Set([0, 1, ...coloursOf(keys.slice(2), { a: 0, b: 1 })]).size, 12);
   }
 });

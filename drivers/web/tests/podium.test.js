@@ -20,16 +20,16 @@ const NAMES = ['Ben', 'Anna', 'Nora', 'Cleo', 'Dev', 'Wilhelmina Wolfeschlegelst
 const KEYS = NAMES.map((_, index) => keyOf(index)).filter((key) => key !== keyOf(1));
 const [BEN = '', NORA = '', CLEO = '', DEV = ''] = KEYS;
 const AWARDS = Object.entries({
-  comeback: 185,
-  big_win: 230,
-  hot_shooter: 4,
-  contrarian: 9,
-  front_runner: 7,
-  streak: 3,
-  high_roller: 150,
-  hard_luck: 80,
-  reliable: 1,
-  spectator: 0,
+  comeback: ['Comeback', 'climbed 185 from a low'],
+  big_win: ['Big win', '230 on one roll'],
+  hot_shooter: ['Hot shooter', 'won 4 come-outs for Pass'],
+  contrarian: ['Contrarian', "9 come-outs on Don't pass"],
+  front_runner: ['Front-runner', 'led after 7 come-outs'],
+  streak: ['Streak', 'won 3 come-outs in a row'],
+  high_roller: ['High roller', '150 at stake on one roll'],
+  hard_luck: ['Hard luck', 'lost 80 on one roll'],
+  reliable: ['Reliable', 'bet 1 stake'],
+  spectator: ['Spectator', 'watched the dice'],
 });
 
 /** @type {Screens} */
@@ -72,12 +72,11 @@ function played(figures, { terms = {}, report = {}, isFair = false } = {}) {
       summary: 'Final scores checked on this device, from 79 rolls.',
       alarms: [],
       claims: [],
-      wanted_roll: null,
-      has_proof: true,
+      missing_receipts: 0,
       story,
       awards: Object.keys(scores).map((key, index) => {
-        const [type, value] = AWARDS[index % AWARDS.length] ?? [];
-        return { key, type, value };
+        const [type, [title, fact] = []] = AWARDS[index % AWARDS.length] ?? [];
+        return { key, type, title, fact };
       }),
       ...report,
     },
@@ -144,13 +143,13 @@ test('the ending has a podium, awards, wins, a sum and who wants a rematch', () 
       'Nora 1st 730 2 wins',
       'Ben 2nd 545',
       'Cleo 3rd 410',
-      'Comeback kid Climbed 185 after a fall You 2nd Start 500 Won +425 Lost −355 Missed −25 Score = 545',
+      'Comeback climbed 185 from a low You 2nd Start 500 Won +425 Lost −355 Missed −25 Score = 545',
     ]);
     assert.deepEqual(await read(page, '#closing-standings tbody tr, #closing .score-check'), [
-      '1 Nora 2 wins Jackpot Won 230 on one roll 730',
-      '2 Ben (you) Comeback kid Climbed 185 after a fall 545',
-      '3 Cleo Hot shooter Threw 4 winners for Pass 410',
-      '4 Dev 1 win Rebel Bet Don’t pass 9 times 275',
+      '1 Nora 2 wins Big win 230 on one roll 730',
+      '2 Ben (you) Comeback climbed 185 from a low 545',
+      '3 Cleo Hot shooter won 4 come-outs for Pass 410',
+      "4 Dev 1 win Contrarian 9 come-outs on Don't pass 275",
       'Final scores checked on this device, from 79 rolls.',
     ]);
     assert.doesNotMatch(await page.locator('body').innerText(), /chips|Net|Sevens|The dice/);

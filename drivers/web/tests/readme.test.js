@@ -51,7 +51,6 @@ async function visitAsStranger(browser, night) {
   /** @type {[string, object][]} */
   const requests = [
     ['keys', { type: 'find', name: 'henrietta' }],
-    ['keys', { type: 'night', host }],
     ['keys', { type: 'dice_wait' }],
     ['host/state', { after: null }],
     ['host/tools', { type: 'take_name' }],

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
-import { WIDE, arrive, closePages, press } from './people.js';
+import { WIDE, arrive, choose, closePages, press } from './people.js';
 import { FIRST_BET_BYTES, Site, WAY, playTournament, screenOf, showsRoll, weigh } from './sandbox.js';
 import { SIZES, audit, shoot } from './screens.js';
 
@@ -94,6 +94,18 @@ test('a tournament ends on the same podium on both screens, and the rematch star
   await phone.locator(WAY).click();
   await tv.locator('#tv-scores [data-score]').nth(3).waitFor();
   await Promise.all([showsRoll(phone, 1), showsRoll(tv, 1)]);
+});
+
+test('a break pauses the sandbox’s table until the visitor ends it', async () => {
+  const page = await arrive(browser, site.link, WIDE);
+  const [phone, tv] = await Promise.all([screenOf(page, 'phone'), screenOf(page, 'tv')]);
+  await phone.locator(WAY).waitFor();
+  await choose(/** @type {any} */ (phone), 'Ask for a break');
+  await shows(phone, '#waits', 'You asked for a break');
+  await tv.locator('#play[data-hold="break"]').waitFor({ state: 'attached' });
+  await phone.locator('#go[data-action="resume"]').click();
+  await phone.locator(WAY).click();
+  await showsRoll(phone, 1);
 });
 
 test('one click crashes a validator, and the tournament goes on without a touch; two stop it', async () => {

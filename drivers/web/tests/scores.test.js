@@ -2,17 +2,19 @@
 /** What the page makes of a tournament's scores, with the rules in `node.wasm`. Needs no browser. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { NightRecord, newerOf } from '../page/night/record.js';
+import { NightRecord } from '../page/night/record.js';
 import * as rules from '../page/night/rules.js';
 import { summaryOf } from '../page/night/summary.js';
 import { describeAbsence } from '../page/tournament/missed.js';
 import { needOf } from '../page/tournament/need.js';
 import './rules.js';
 import { tournament } from './scenes.js';
+import { signed } from './signed.js';
 
 /** @typedef {import('../types.js').Report} Report */
+
+const [ANNA = '', BEN = '', CLEO = '', DEV = '', HOST = ''] = [...'abcdf'].map((digit) => digit.repeat(64));
 
 let stored = '';
 Object.defineProperty(globalThis, 'localStorage', {
@@ -24,15 +26,15 @@ Object.defineProperty(globalThis, 'localStorage', {
 const load = () => NightRecord.load('net') ?? assert.fail('the record does not open');
 const summary = (/** @type {NightRecord} */ record) => summaryOf(record, { own: '', name: '', isLoading: false });
 const placesOf = (/** @type {{key: string, place: number | null}[]} */ rows) =>
-  rows.map(({ key, place }) => `${key} ${place}`);
+  rows.map(({ key, place }) => `${key[0]} ${place}`);
 
-/** Stores a closed night as release 0.6.0 did. @param {Record<string, number>} nets */
-function storeNight(nets) {
+/** Stores a closed night as release 0.6.0 did. @param {Record<string, number>} nets @param {object} [later] What later releases added. */
+function storeNight(nets, later) {
   const players = Object.entries(nets).map(([key, net]) => ({ key, net, bought_in: 500 }));
   const results = { players, others_net: 0, bank_net: -players.reduce((sum, { net }) => sum + net, 0) };
   const night = { table: 1, is_open: false, night: 1, started_ms: 1, tonight: results, overall: results };
   const contest = { contenders: null, received: {} };
-  stored = JSON.stringify({ version: 1, network: 'net', host: 'ff', night, members: [], contest });
+  stored = JSON.stringify({ version: 1, network: 'net', host: HOST, night, members: [], contest, ...later });
 }
 
 /** @param {import('../types.js').Tournament} tournament @param {Partial<Report>} [others] @returns {Report} */
@@ -42,24 +44,12 @@ const report = (tournament, others) => ({
   summary: '',
   alarms: [],
   claims: [],
-  wanted_roll: null,
-  has_proof: true,
+  missing_receipts: 0,
   ...others,
 });
 
-test('notices set the terms of the golden file', () => {
-  const golden = JSON.parse(readFileSync(new URL('../../../protocol/src/night/notices.json', import.meta.url), 'utf8'));
-  const termsOf = (/** @type {string} */ notice) => rules.readLine(notice, true).terms;
-  for (const [notice, { goal = null, hold = null, rebuys }] of Object.entries(golden.plans))
-    assert.deepEqual(termsOf(notice), { goal, hold, rebuys: rebuys ? { limit: rebuys.limit } : null }, notice);
-  for (const [notice, terms] of Object.entries(golden.terms)) {
-    assert.deepEqual(rules.readLine(notice, true), { is_signal: true, is_stop: false, terms }, notice);
-    assert.deepEqual(rules.readLine(notice, false), { is_signal: false, is_stop: false, terms: null }, notice);
-  }
-  assert.deepEqual([golden.breaks_off, golden.breaks_on].map(termsOf), [{ breaks_off: true }, { breaks_off: false }]);
-  assert.deepEqual(rules.readLine(golden.stopped, true), { is_signal: true, is_stop: true, terms: null });
-  for (const notice of [...golden.not_plans, ...golden.not_terms]) assert.equal(termsOf(notice), null, notice);
-  for (const request of [rules.BREAK, rules.BACK]) assert.ok(rules.readLine(request, false).is_signal, request);
+test('the page’s requests are those that the core hides from the chat', () => {
+  assert.deepEqual([rules.BREAK, rules.BACK, '[night] no goal'].map(rules.isRequest), [true, true, false]);
 });
 
 test('rounds and stakes follow the decided come-outs', () => {
@@ -78,11 +68,11 @@ test('rounds and stakes follow the decided come-outs', () => {
 });
 
 test('a latecomer inherits a bust only without the fair terms, and a broke player can bet just the stake', () => {
-  const scored = tournament(9, { aa: 600, cc: -20 });
+  const scored = tournament(9, { [ANNA]: 600, [CLEO]: -20 });
   const start = (/** @type {boolean} */ isFair) =>
-    rules.positionOf({ ...scored, is_fair: isFair }, { key: 'bb', point: 6 }).score;
+    rules.positionOf({ ...scored, is_fair: isFair }, { key: BEN, point: 6 }).score;
   assert.deepEqual([false, true].map(start), [-20, 370]);
-  const figures = ['aa01', 'cc01'].map((key) => {
+  const figures = [ANNA, CLEO].map((key) => {
     const { limit, room, due } = rules.positionOf(scored, { key, line: -5, onTable: 5 });
     return { limit, room, due };
   });
@@ -92,18 +82,9 @@ test('a latecomer inherits a bust only without the fair terms, and a broke playe
   ]);
 });
 
-test('a late or missing notice does not undo the scores, but a restore does', () => {
-  const known = tournament(5, { aa: 510 }, 20);
-  for (const news of [null, tournament(4, { aa: 500 }), tournament(5, { aa: 500 })])
-    assert.equal(newerOf(known, news), known);
-  for (const news of [tournament(6, { aa: 500 }), tournament(5, { aa: 505 }, 21), tournament(2, { aa: 490 }, 7)])
-    assert.equal(newerOf(known, news), news);
-  assert.equal(newerOf(tournament(0, {}, 1), null), null);
-});
-
 test('the advice for the last come-out is exact at its boundaries', () => {
   const told = (/** @type {number} */ score) => {
-    const need = rules.chaseOf(tournament(23, { aa: 500, bb: score }), { key: 'aa01' }, 1000, true);
+    const need = rules.chaseOf(tournament(23, { [ANNA]: 500, [BEN]: score }), { key: ANNA }, 1000, true);
     return Object.values(needOf(need ?? assert.fail('no advice'), 'Ben'))
       .join(' ')
       .trim();
@@ -133,32 +114,57 @@ test('the parts of an absence add up to the change of the score', () => {
     assert.equal(describeAbsence(before, { round, score, missed, skipped }), expected);
 });
 
-test('a stored night is ranked by score, and one of 0.6.0 by net result', () => {
-  storeNight({ aa01: 90, bb01: 40, cc01: -5, dd01: -9 });
-  const shown = () => placesOf(summary(load()).rows);
-  assert.deepEqual(shown(), ['aa01 1', 'bb01 2', 'cc01 3', 'dd01 4']);
+test('a night that 0.6.0 has stored is ranked by net result, and one of 0.7.0 by score', () => {
+  const nets = { [ANNA]: 90, [BEN]: 40, [CLEO]: -5, [DEV]: -9 };
+  storeNight(nets);
+  assert.deepEqual(placesOf(summary(load()).rows), ['a 1', 'b 2', 'c 3', 'd 4']);
 
-  const [record, final] = [load(), tournament(24, { cc: 491, dd: 491 })];
+  const final = tournament(24, { cc: 491, dd: 491 });
   final.scores.aa = { score: 495, missed: 95, skipped: 13 };
   final.scores.bb = { score: 300, missed: 240, skipped: 12 };
   const winners = [false, true].map((isFinal) => {
-    record.updateContest({ tournament: { ...final, played: 15 }, isFinal });
-    return summary(record).winners.length;
+    storeNight(nets, { contest: { tournament: { ...final, played: 15 }, isFinal } });
+    return summary(load()).winners.length;
   });
   assert.deepEqual(winners, [0, 2]);
-  record.updateContest({ tournament: final });
-  record.store();
-  assert.deepEqual(shown(), ['cc01 1', 'dd01 1', 'bb01 3', 'aa01 null']);
+  storeNight(nets, { contest: { tournament: final } });
+  load().store();
+  assert.deepEqual(placesOf(summary(load()).rows), ['c 1', 'd 1', 'b 3', 'a null']);
   assert.equal(summary(load()).check?.state, 'unchecked');
 });
 
-test('the page’s own scores decide, with a ban, a roll-off and a player whom the standings lack', () => {
-  const [anna = '', ben = '', cleo = ''] = ['a', 'b', 'c'].map((digit) => digit.repeat(64));
-  storeNight({ [anna]: 400, [ben]: 50 });
+test('a night that 0.8.0 has stored keeps what its host’s record lacks', () => {
+  const contest = { contenders: ['aa', 'bb'], received: { bb: 40 }, brought: { [ANNA]: 7 }, isFinal: true };
+  storeNight({ [CLEO]: 9, [ANNA]: 5, [BEN]: 0 }, { contest, bettors: { tonight: [BEN], overall: [BEN] } });
   const record = load();
-  record.updateContest({ tournament: tournament(24, { [anna]: 900 }, 80), isFinal: true });
-  const own = { ...tournament(24, { [anna]: 900, [ben]: 550, [cleo]: 550 }, 80), is_fair: true, banned: [anna] };
-  record.updateReport(report(own, { claims: [`${anna} is banned.`] }));
+  record.updateSigned(signed({ first_round: null }));
+  assert.deepEqual(
+    summary(record).rows.map(({ key, place, received, brought, isLate }) => [key, place, received, brought, isLate]),
+    [
+      [ANNA, 1, 0, 7, false],
+      [BEN, 2, 40, 0, false],
+      [CLEO, null, 0, 0, true],
+    ],
+  );
+});
+
+test('a tournament that 0.8.0 has stored keeps its verdict and its awards', () => {
+  const story = { round: 79, changes: {}, events: [], totals: {} };
+  const checked = report({ ...tournament(24, { [ANNA]: 510 }, 80), has_ended: true }, { story });
+  storeNight({ [ANNA]: 10 }, { report: { ...checked, awards: [{ key: ANNA, type: 'big_win', value: 150 }] } });
+  const { rows, check } = summary(load());
+  assert.deepEqual(
+    [rows[0]?.score, rows[0]?.award, check?.state],
+    [510, { key: ANNA, type: 'big_win', title: 'Big win', fact: '150 on one roll' }, 'checked'],
+  );
+});
+
+test('the page’s own scores decide, with a ban, a roll-off and a player whom the standings lack', () => {
+  storeNight({ [ANNA]: 400, [BEN]: 50 });
+  const record = load();
+  record.updateSigned(signed({ tournament: tournament(24, { [ANNA]: 900 }, 80) }));
+  const own = { ...tournament(24, { [ANNA]: 900, [BEN]: 550, [CLEO]: 550 }, 80), is_fair: true, banned: [ANNA] };
+  record.updateSigned(signed({}, report(own, { claims: [`${ANNA} is banned.`] })));
   const { rows, winners, detail, check } = summary(record);
   assert.deepEqual(
     rows.map(({ place, score, isBanned, rollOff }) => [place, score, isBanned, rollOff.length > 0]),
@@ -173,18 +179,19 @@ test('the page’s own scores decide, with a ban, a roll-off and a player whom t
 });
 
 test('after a reload, the checked scores stay until the node knows more', () => {
-  storeNight({ aa01: 10 });
+  storeNight({ [ANNA]: 10 });
   const before = load();
-  before.updateReport(report(tournament(2, { aa01: 510 }, 5)));
+  before.updateSigned(signed({}, report(tournament(2, { [ANNA]: 510 }, 5))));
   before.store();
+  const hosts = (/** @type {number} */ nextRoll) => tournament(2, { [ANNA]: 900 }, nextRoll);
   const shownAfter = (/** @type {Report | null} */ news) => {
     const record = load();
-    record.updateReport(news);
-    return [record.tournament?.scores.aa01?.score, summary(record).check?.state, summary(record).hasProof];
+    record.updateSigned(signed({ tournament: hosts(5) }, news));
+    return [record.tournament?.scores[ANNA]?.score, summary(record).check?.state, summary(record).hasProof];
   };
-  const signed = (/** @type {number} */ nextRoll) =>
-    report(tournament(2, { aa01: 900 }, nextRoll), { is_computed: false, has_proof: false });
-  assert.deepEqual([null, signed(5), signed(6), report(tournament(3, { aa01: 520 }, 6))].map(shownAfter), [
+  const unchecked = (/** @type {number} */ nextRoll) =>
+    report(hosts(nextRoll), { is_computed: false, missing_receipts: null });
+  assert.deepEqual([null, unchecked(5), unchecked(6), report(tournament(3, { [ANNA]: 520 }, 6))].map(shownAfter), [
     [510, 'checked', false],
     [510, 'checked', false],
     [900, 'unchecked', false],
@@ -192,10 +199,16 @@ test('after a reload, the checked scores stay until the node knows more', () => 
   ]);
 });
 
-test('terms that JavaScript cannot hold do not hide an alarm', () => {
-  storeNight({ aa01: 10 });
-  const record = load();
-  record.updateReport(report(tournament(2, { aa01: 510 }, 5)));
-  record.updateReport(report({ ...tournament(2, {}, 5), chips: 2 ** 64 }, { alarms: ['The terms differ.'] }));
-  assert.deepEqual([summary(record).rows[0]?.score, summary(record).check?.alarms], [510, ['The terms differ.']]);
+test('figures that JavaScript cannot hold do not hide an alarm', () => {
+  const scored = tournament(2, { [ANNA]: 510 }, 5);
+  for (const [terms, chips] of /** @type {const} */ ([
+    [{}, 2 ** 64],
+    [{ received: { [ANNA]: 2 ** 64 } }, 500],
+  ])) {
+    storeNight({ [ANNA]: 10 });
+    const record = load();
+    record.updateSigned(signed({}, report(scored)));
+    record.updateSigned(signed(terms, report({ ...scored, chips }, { alarms: ['The terms differ.'] })));
+    assert.deepEqual([summary(record).rows[0]?.score, summary(record).check?.alarms], [510, ['The terms differ.']]);
+  }
 });

@@ -67,7 +67,7 @@ function stage(entrants, { round, played, point, lobby = false, terms, events = 
     game: { ...shared, night: terms ? 4 : 1, host: { peer: HOST } },
     night: { ...shared, is_open: true },
     terms: { table: 1, started_ms: 0, lobby, tournament: contest, ...terms },
-    report: { tournament: contest, story, summary, is_computed: true, alarms: [], claims: [], wanted_roll: null },
+    report: { tournament: contest, story, summary, is_computed: true, alarms: [], claims: [] },
   };
 }
 

@@ -48,8 +48,7 @@ export function at(played, options = {}) {
     summary: 'Scores checked on this device',
     alarms: [],
     claims: [],
-    wanted_roll: null,
-    has_proof: false,
+    missing_receipts: null,
     story: { round: round - 1, changes: {}, events: [], totals: {}, awards: [], ...story },
   };
   return {

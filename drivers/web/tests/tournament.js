@@ -37,7 +37,9 @@ export async function stake(page, way, attempts = 6) {
       if (await open.count()) await stake(page, way, attempts - 1);
     });
   }
-  assert.fail(`the page does not offer the ${way} way`);
+  // They can also change between two of those checks.
+  assert.ok(attempts > 1, `the page does not offer the ${way} way`);
+  return stake(page, way, attempts - 1);
 }
 
 /** Presses Roll until a number of come-outs is decided. @param {Page[]} pages @param {number} played */

@@ -83,7 +83,7 @@ test('the page and the terminal count down the wait for a silent validator, and 
   assert.equal(requests, 1);
 });
 
-test('a page that block time is ahead of reads the host’s notices, and dates rolls by its clock', async (t) => {
+test('a page that block time is ahead of follows the plan, and dates rolls by its clock', async (t) => {
   const night = await Night.start();
   t.after(() => night.close());
   const page = await visit(browser, night.link, PHONE);
@@ -91,8 +91,6 @@ test('a page that block time is ahead of reads the host’s notices, and dates r
     const now = Date.now;
     Date.now = () => now() - lead;
   }, 30 * DAY_MS);
-  // Without the terms, the page has only the chat.
-  await page.route('**/keys', (route) => route.fulfill({ status: 405, body: '' }));
   await page.reload();
   await atTable(page);
   await place(page, 'pass');

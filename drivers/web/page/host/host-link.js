@@ -80,10 +80,11 @@ class HostLink extends EventTarget {
     while (this.isHeld) await this.#fetch(this.#tag).catch(() => sleep(RECONNECT_MS));
   }
 
-  /** Runs a tool. It is not retried, because it may have taken effect. @param {{type: string} & Record<string, unknown>} tool */
+  /** Runs a tool. It is not retried, because it may have taken effect. @param {{type: string} & Record<string, unknown>} tool @returns {Promise<{waits_for_roll?: boolean} | null>} */
   async use(tool) {
-    await this.#post('host/tools', tool);
+    const response = await this.#post('host/tools', tool);
     await this.read();
+    return response;
   }
 
   /** Returns the host's chosen name, or an empty string. */

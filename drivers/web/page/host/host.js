@@ -103,7 +103,7 @@ export class HostTools extends EventTarget {
   /** A sentence for each player who has received chips from others tonight. */
   #transfers() {
     return (hostLink.state?.game?.players ?? []).flatMap(({ peer, called: name }) => {
-      const amount = this.game.night.record?.receivedBy(peer);
+      const amount = this.game.night.record?.view?.results.received[peer];
       return amount ? [say(words.received, { name, n: chips(amount) })] : [];
     });
   }
@@ -286,7 +286,7 @@ export class HostTools extends EventTarget {
     const values = { name: player?.called ?? '', n: chips(hostLink.state?.game?.buy_in ?? 0) };
     const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
     const request = REQUESTS[tool] ?? { type: tool, player: player?.peer };
-    return action(this.#alerts, label, () => this.#use(request, done).then(finish), {
+    return action(this.#alerts, label, () => this.#use(request, done, say(words.afterRoll, values)).then(finish), {
       class: ['admit', 'rebuy', 'play_again'].includes(tool) ? 'primary' : null,
       'aria-label': player && `${label}: ${player.called}`,
     });
@@ -323,10 +323,10 @@ export class HostTools extends EventTarget {
     return { error: (/** @type {string} */ message) => this.#sheet?.error(message) };
   }
 
-  /** @param {{type: string} & Record<string, unknown>} request @param {string} done */
-  async #use(request, done) {
-    await hostLink.use(request);
-    this.#sheet?.note(done);
+  /** @param {{type: string} & Record<string, unknown>} request @param {string} done @param {string} [later] Replaces `done` if the tool waits for a roll. */
+  async #use(request, done, later = done) {
+    const response = await hostLink.use(request);
+    this.#sheet?.note(response?.waits_for_roll ? later : done);
     // The redraw has removed the button that had the focus.
     if (!this.#sheet?.element.contains(document.activeElement)) this.#sheet?.body.focus({ preventScroll: true });
   }

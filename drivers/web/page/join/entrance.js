@@ -52,6 +52,8 @@ import { Welcome } from './welcome.js';
 
 /** The poll interval while the host's approval is pending. */
 const POLL_MS = 1000;
+/** The longest wait for the night's terms. */
+const TERMS_MS = 10_000;
 /** The delay after which the screen explains a slow connection. */
 const SLOW_MS = 10_000;
 /** The stored values that a spectator's node does not share with the player's. */
@@ -398,16 +400,7 @@ class Entrance {
     const owner = host ?? scene?.host.key;
     chooseHost(node, owner);
     // Joining does not wait for the terms, which the table shows too.
-    if (owner && scene?.table.hosting)
-      node.nightTerms(owner).then(
-        (answer) => {
-          const terms = answer?.table === table ? answer : null;
-          // A tournament teaches its rules as they apply.
-          this.#isTournament = Boolean(terms?.tournament);
-          this.screen.showTerms(this.#isTournament ? null : termsForArrival(terms));
-        },
-        () => {},
-      );
+    const shown = owner && scene?.table.hosting && this.#showTerms(owner, scene.table.id);
     const inviter = owner ? await describe(node, owner) : null;
     const night = host && !scene ? await node.company.night(host).catch(() => null) : null;
     const lead = hostLink.isHeld
@@ -417,13 +410,26 @@ class Entrance {
         : inviter?.isNamed && inviter.name !== UNNAMED_HOST
           ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
           : words.invited;
-    this.screen.describe({
-      lead,
-      // The host's page may take the name of the bank's account.
-      host: hostLink.state?.night ? '' : inviter?.name,
-      title: scene?.table.name ?? node.condition.name,
-      players: scene ? await findPresent(node, scene) : [],
-    });
+    const players = scene ? await findPresent(node, scene) : [];
+    const draw = () =>
+      this.screen.describe({
+        lead,
+        // The host's page may take the name of the bank's account.
+        host: hostLink.state?.night ? '' : inviter?.name,
+        title: scene?.table.name ?? node.condition.name,
+        players: players.map(({ key }) => node.company.person(key)),
+      });
+    draw();
+    // The players' colours come with the terms.
+    if (shown) void shown.then(draw);
+  }
+
+  /** @param {string} host @param {number} table */
+  async #showTerms(host, table) {
+    const view = await this.node.company.signedNight(host, table, TERMS_MS).catch(() => null);
+    // A tournament teaches its rules as they apply.
+    this.#isTournament = Boolean(view?.plan.tournament);
+    this.screen.showTerms(this.#isTournament ? null : termsForArrival(view));
   }
 
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */

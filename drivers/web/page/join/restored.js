@@ -41,7 +41,7 @@ async function rejoin(node) {
   ofGame.set('night', null);
   ofGame.set('previous-night', null);
   // The host's signed records stay, because the restore may have lost them.
-  ofGame.set('witness', null);
+  ofGame.set('rolls', null);
   new Book(node.condition.network, node.key.peer).clear();
   // The player's joining may be undone too.
   const { ticket } = parseLink(ofGame.get('link') ?? '');

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Has the page's node check a tournament's scores, and puts its reports into the nights' records. The node does the
- * check (`src/scores.rs`); this file fetches the rolls that it wants.
+ * Has the page's node follow the host's signed records, and puts its reports into the nights' records. The node checks
+ * a tournament's scores (`src/scores.rs`); this file fetches the rolls that it wants.
  *
  * @module
  */
@@ -20,8 +20,6 @@ export class Audit {
   #records = [];
   /** The record whose rolls are not fetched. @type {NightRecord | null} */
   #idle = null;
-  /** The nights that the node knows of. */
-  #chosen = '';
   /** The records for which a roll is being fetched. @type {Set<NightRecord>} */
   #fetching = new Set();
 
@@ -46,17 +44,10 @@ export class Audit {
   #read() {
     const node = this.#node;
     if (node.condition.halted) return;
-    const nights = this.#records.map(({ host, night }) => ({ host, ...night }));
-    // A restored key starts the node anew.
-    const chosen = JSON.stringify([node.condition.peer, nights.map((night) => [night.started_ms, night.is_open])]);
-    if (chosen !== this.#chosen) {
-      this.#chosen = chosen;
-      node.checkNights(nights);
-    }
+    if (this.#records.length) node.checkNights(this.#records.map(({ host, night }) => ({ host, ...night })));
     for (const record of this.#records) {
-      const report = node.nightReport(record.night.started_ms);
-      if (record.updateReport(report)) this.#changed(record);
-      if (report?.wanted_roll && record !== this.#idle) void this.#fetch(record, report.wanted_roll);
+      if (record.updateSigned(node.nightReport(record.night.started_ms))) this.#changed(record);
+      if (record.wantedRoll && record !== this.#idle) void this.#fetch(record, record.wantedRoll);
     }
   }
 

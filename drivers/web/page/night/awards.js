@@ -1,15 +1,11 @@
 // @ts-check
 /**
- * The words and emblems of a tournament's awards. The core decides who gets which.
+ * The emblems of a tournament's awards. The core names them, and decides who gets which.
  *
  * @module
  */
 
-import { words } from '../text/closing.js';
-import { chips, say } from '../text/format.js';
 import { s } from '../ui/dom.js';
-
-/** @typedef {{type: string, title: string, fact: string}} Award */
 
 /** Line drawings in a box of 24 by 24. @type {Record<string, string>} */
 const EMBLEMS = {
@@ -25,13 +21,6 @@ const EMBLEMS = {
   spectator: 'M2 12q10-14 20 0-10 14-20 0zM12 9a3 3 0 1 0 .01 0',
 };
 
-/** Returns `null` for a type that this page has no words for. @param {{type: string, value: number}} award @returns {Award | null} */
-export function describeAward({ type, value }) {
-  const [title, fact, single] = words.awards[type] ?? [];
-  if (!title || !fact) return null;
-  return { type, title, fact: value === 1 && single ? single : say(fact, { n: chips(value) }) };
-}
-
-/** @param {Award} award */
+/** @param {import('../../types.js').Award} award */
 export const emblemOf = ({ type }) =>
   s('svg', { class: 'icon emblem', viewBox: '0 0 24 24', 'aria-hidden': 'true' }, s('path', { d: EMBLEMS[type] }));

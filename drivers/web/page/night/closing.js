@@ -305,7 +305,7 @@ export class Closing {
   }
 
   #saveProof() {
-    if (this.#summary) this.#tell(saveProof(this.#summary, this.#game.node) ? words.check.saved : words.check.unsaved);
+    if (this.#summary) void saveProof(this.#summary, this.#game.node, (message) => this.#tell(message));
   }
 
   /** @param {string} message */

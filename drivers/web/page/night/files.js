@@ -5,6 +5,7 @@
  * @module
  */
 
+import { sleep } from '../node/server.js';
 import { csvOf } from '../social/book.js';
 import { chips, listNames, say, signed } from '../text/format.js';
 import { words } from '../text/closing.js';
@@ -25,6 +26,11 @@ const [PODIUM, SCORE_ROW] = [176, 38];
 const PIXELS_PER_UNIT = 3;
 /** The most rows of the picture; phones limit the size of a canvas. */
 const MAX_ROWS = 32;
+/** The interval at which a proof's missing receipts are counted, and the time without one after which it is given up. */
+const [COUNT_MS, STALLED_MS] = [250, 15_000];
+
+/** The starts of the nights whose proofs are being completed. @type {Set<number>} */
+const completing = new Set();
 
 /** @param {Summary} summary @param {string} extension */
 const fileName = ({ night }, extension) => `bitcraps-night-${night}.${extension}`;
@@ -60,13 +66,28 @@ export function standingsCsv({ night, rows, others, bank }) {
 /** @param {Summary} summary */
 export const saveCsv = (summary) => save(fileName(summary, 'csv'), standingsCsv(summary), 'text/csv;charset=utf-8');
 
-/** Saves the file that `bitcraps verify` checks. Returns whether the node had it. @param {Summary} summary @param {import('../node/node.js').PageNode} node */
-export function saveProof({ name, night, startedMs, rows }, node) {
-  const bytes = node.nightProof(startedMs, rows);
+/**
+ * Saves the file that `bitcraps verify` checks. After a reload, the node first fetches the receipts again.
+ *
+ * @param {Summary} summary @param {import('../node/node.js').PageNode} node @param {(message: string) => void} tell
+ */
+export async function saveProof({ name, night, startedMs, rows }, node, tell) {
+  if (completing.has(startedMs)) return;
+  completing.add(startedMs);
+  let bytes = node.nightProof(startedMs, rows);
+  for (let [known, waited] = [0, 0]; !bytes.length && node.condition.online && waited < STALLED_MS;) {
+    const missing = node.nightReport(startedMs)?.report?.missing_receipts ?? null;
+    if (missing === null) break;
+    if (missing !== known) tell(say(words.check.fetching, { n: missing }));
+    [known, waited] = [missing, missing === known ? waited + COUNT_MS : 0];
+    await sleep(COUNT_MS);
+    bytes = node.nightProof(startedMs, rows);
+  }
+  completing.delete(startedMs);
   // A file's name cannot have every character of a table's.
   const stem = name.replace(/[^\p{L}\p{N}]+/gu, '-').replace(/^-|-$/g, '') || 'bitcraps';
   if (bytes.length) save(`${stem}-night-${night}.night`, bytes, 'application/octet-stream');
-  return bytes.length > 0;
+  tell(bytes.length ? words.check.saved : words.check.unsaved);
 }
 
 /** Returns whether the browser could make the picture. @param {Summary} summary */

@@ -81,7 +81,7 @@ function raceOf({ night: { record }, table, node }, isTv) {
     all.some(({ place, net, missed }) => place && (net || missed)) ? all : all.filter(({ isLate }) => isLate)
   ).map((row) => ({
     ...row,
-    ...node.company.person(row.player.peer),
+    ...node.company.person(row.key),
   }));
   const placed = rows.filter(({ place }) => place !== null);
   return { placed, own: rows.find(({ isYou }) => isYou && !isTv) };

@@ -17,8 +17,6 @@ import { BACK, BREAK } from './rules.js';
 const text = words.hold;
 /** The time after which a request counts as ignored, and the interval at which that is checked. */
 const [RESPONSE_MS, CHECK_MS] = [10_000, 100];
-/** The longest wait for current terms before a break is requested. */
-const REFRESH_MS = 2000;
 
 let isSending = false;
 /** The sentence that screen readers have heard. */
@@ -52,19 +50,17 @@ export function holdEntries(game) {
   const { night, seat } = game;
   if (!night.terms || !seat?.seated || seat.hosting?.closing) return [];
   if (night.hold?.kind === 'break') return [{ label: text.end, open: () => endHold(game), place: 'top' }];
-  return seat.hosting?.paused || night.breaksOff
+  return seat.hosting?.paused || night.terms.breaks_off
     ? []
     : [{ label: text.ask, open: () => askForBreak(game), place: 'top' }];
 }
 
 /** @param {Game} game */
 async function askForBreak(game) {
-  // Through a gateway, a request can take a minute to fail.
-  await Promise.race([game.night.refresh(), sleep(REFRESH_MS)]);
   const { night, node, seat } = game;
   const next = night.terms?.next_break;
   const allowedAt = next?.players[node.key.peer] ?? 0;
-  if (night.breaksOff) game.tell(text.off, true);
+  if (night.terms?.breaks_off) game.tell(text.off, true);
   else if (next && seat && seat.round < next.round) game.tell(text.tooSoon, true);
   else if (node.condition.time_ms - leadOf(node.condition) < allowedAt)
     game.tell(say(text.tooOften, { time: clock(allowedAt) }), true);
@@ -83,12 +79,13 @@ async function request(game, line, isPaused) {
   const { id, node } = game;
   if (id === null || isSending) return;
   if (game.seat?.hosting?.muted.includes(node.key.peer)) return game.tell(text.muted, true);
-  const isDone = () => game.id !== id || game.seat?.hosting?.paused === isPaused || (isPaused && game.night.breaksOff);
+  const isRefused = () => isPaused && game.night.terms?.breaks_off;
+  const isDone = () => game.id !== id || game.seat?.hosting?.paused === isPaused;
   isSending = true;
   try {
     await node.say(id, line);
-    for (let waited = 0; waited < RESPONSE_MS && !isDone(); waited += CHECK_MS) await sleep(CHECK_MS);
-    if (!isDone()) game.tell(text.unanswered, true);
+    for (let waited = 0; waited < RESPONSE_MS && !isDone() && !isRefused(); waited += CHECK_MS) await sleep(CHECK_MS);
+    if (!isDone()) game.tell(isRefused() ? text.off : text.unanswered, true);
   } catch (error) {
     game.tell(sentence(error), true);
   }

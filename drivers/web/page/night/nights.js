@@ -13,7 +13,6 @@ import { findTables } from '../social/lobby.js';
 import { isNamed, setHost } from '../social/names.js';
 import { words } from '../text/closing.js';
 import { say } from '../text/format.js';
-import { COLOURS } from '../ui/avatar.js';
 import { Audit } from './audit.js';
 import { Closing } from './closing.js';
 import { PreviousSheet } from './previous.js';
@@ -68,20 +67,18 @@ export class Nights {
     this.#previous = NightRecord.load(node.condition.network, 'previous-night');
     this.#sheet = new PreviousSheet(node, () => this.#previous && openRolls(this.#previous));
     this.#sheet.addEventListener('close', () => this.#check());
-    game.night.restore(this.#record);
+    game.night.follow(this.#record);
     this.#audit = new Audit(node, (record) => {
+      if (record === this.#record) game.night.follow(record);
       this.#changed(record);
       game.changed();
+      void (record === this.#record ? this.#describe(record) : this.#learnNames(record));
     });
     game.addEventListener('change', () => this.#onChange());
-    game.night.addEventListener('change', () => {
-      this.#completePrevious();
-      if (this.#record) this.#changed(this.#record);
-    });
     // The game reads no scene while it is offline.
     let wasOnline = node.condition.online;
     node.addEventListener('change', () => {
-      if (this.#record?.stoppedAt || node.condition.online !== wasOnline) this.#draw();
+      if (this.#record?.view?.plan.stopped_ms || node.condition.online !== wasOnline) this.#draw();
       wasOnline = node.condition.online;
     });
     document.addEventListener('visibilitychange', () => this.#draw());
@@ -228,27 +225,22 @@ export class Nights {
   #leave(before, next) {
     const isSameGame = before.host === next.host;
     const isFollowed = isSameGame && before.closeBefore(next.night);
-    if (isSameGame) next.addBettors([], before.bettors.overall);
     this.#missed = null;
     if (before.night.is_open || !before.isPlayed) return;
     this.#previous = before;
     before.store('previous-night');
     if (before.isSeen) return;
-    const keys = before.keys;
-    void this.#game.node.company.people(keys).then(() => this.#name(before, keys));
+    void this.#learnNames(before);
     if (!isFollowed || !next.night.is_open) return;
     this.#missed = before;
     if (wantsTv()) setTimeout(() => this.#dismissMissed(), MISSED_TV_MS);
   }
 
-  /** Adds what the host still knows of the previous night. */
-  #completePrevious() {
-    const [record, previous] = [this.#previous, this.#game.night.terms?.previous];
-    if (!record || previous?.started_ms !== record.night.started_ms) return;
-    const before = JSON.stringify([record.contest, record.bettors]);
-    record.updateContest({ contenders: null, ...previous, isFinal: true });
-    record.addBettors(previous.bettors ?? []);
-    if (JSON.stringify([record.contest, record.bettors]) !== before) record.store('previous-night');
+  /** Fetches the names of an earlier night's players. @param {NightRecord} record */
+  async #learnNames(record) {
+    const { keys } = record;
+    await this.#game.node.company.people(keys);
+    this.#name(record, keys);
   }
 
   #dismissMissed() {
@@ -257,12 +249,11 @@ export class Nights {
     this.#draw();
   }
 
-  /** Checks the scores of the nights that can be on screen. One whose end is unknown may turn out to be a tournament. */
+  /** Follows the signed records of the nights that can be on screen. */
   #check() {
     const [previous, record] = [this.#previous, this.#record];
     if (!record) return;
-    // The node would keep asking for the signed record of an ordinary night, which has none.
-    const isChecked = previous && !previous.isOf(record.host, record.night) && (this.#missed || previous.tournament);
+    const isChecked = previous && !previous.isOf(record.host, record.night);
     const isShown = this.#missed !== null || this.#sheet.isOpen;
     this.#audit.follow(isChecked ? [previous, record] : [record], isShown ? null : previous);
   }
@@ -317,11 +308,11 @@ export class Nights {
 
   /** @param {NightRecord} record */
   #summaryOf(record) {
-    const { node, night } = this.#game;
+    const { node } = this.#game;
     const isMissed = record !== this.#record;
     const isLoading = !isMissed && this.#filled !== this.#fillKey(record);
     const { name, online: isOnline } = node.condition;
-    return summaryOf(record, { own: node.key.peer, name, isLoading, isOnline, isMissed, wins: night.terms?.wins });
+    return summaryOf(record, { own: node.key.peer, name, isLoading, isOnline, isMissed });
   }
 
   /** Stores and redraws a record that has changed. @param {NightRecord} record */
@@ -342,8 +333,6 @@ export class Nights {
   #add(table, roll) {
     const record = this.#record;
     if (record?.night.table !== table || !record.log.add(roll)) return;
-    const decided = Object.keys(roll.results).filter((key) => roll.results[key]?.bets.length);
-    if (roll.round >= record.log.first) record.addBettors(decided);
     this.#game.night.follow(record);
     this.#changed(record);
   }
@@ -397,13 +386,14 @@ export class Nights {
   /** Fetches the members' names, and after the close their balances. @param {NightRecord} record */
   async #describe(record) {
     const { node } = this.#game;
-    const { is_open: isOpen, started_ms: started, tonight, overall } = record.night;
-    const season = overall.players.filter(({ key, net }) => !isOpen || net || record.bettors.overall.includes(key));
-    // Tonight's players come first, because only the first twelve get distinct colours.
-    const keys = [...new Set([...tonight.players, ...season].map(({ key }) => key))];
+    const { is_open: isOpen, started_ms: started, overall } = record.night;
+    const season = overall.players.filter(
+      ({ key, net }) => !isOpen || net || record.view?.season_bettors.includes(key),
+    );
+    const keys = [...new Set([...record.players, ...season.map(({ key }) => key)])];
     // A name follows its buy-in, and the host may stop at any time.
     const labels = keys.map((key) => `${key} ${node.company.person(key).name}`).sort();
-    const state = JSON.stringify([started, isOpen ? labels : overall]);
+    const state = JSON.stringify([started, isOpen ? labels : [keys, overall]]);
     if (this.#described === state) return;
     this.#described = state;
     this.#name(record, keys);
@@ -429,13 +419,10 @@ export class Nights {
 
   /** Copies the page's names and colours into the record. A stored name outlasts a failed request. @param {NightRecord} record @param {string[]} keys */
   #name(record, keys) {
-    const taken = new Set();
     record.members = new Map(
       keys.map((key) => {
         const [person, known] = [this.#game.node.company.person(key), record.members.get(key)];
-        let colour = this.#game.scene || !known ? person.colour : known.colour;
-        while (taken.size < COLOURS && taken.has(colour)) colour = (colour + 1) % COLOURS;
-        taken.add(colour);
+        const colour = record.view?.plan.colours[key] ?? (known ?? person).colour;
         return [
           key,
           { name: isNamed(key) || !known ? person.name : known.name, colour, balance: known?.balance ?? null },

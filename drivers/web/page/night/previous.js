@@ -57,11 +57,11 @@ export class PreviousSheet extends Sheet {
       ),
       ...checked(summary, isScored ? scoresOf(summary) : standingsOf(summary)),
     ]);
-    // After a reload, the rolls are fetched while the sheet is open.
+    // Missed rolls are fetched while the sheet is open.
     mark(this.#proof, { hidden: !isSigned, 'data-ready': hasProof });
   }
 
   #saveProof() {
-    if (this.#summary) this.note(saveProof(this.#summary, this.#node) ? words.check.saved : words.check.unsaved);
+    if (this.#summary) void saveProof(this.#summary, this.#node, (message) => this.note(message));
   }
 }

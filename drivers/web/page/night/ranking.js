@@ -1,62 +1,53 @@
 // @ts-check
 /**
- * The rows of a night's or a season's standings, with the places that the core gives them.
+ * The rows of a night's or a season's standings. The core chooses them, their order and their places.
  *
  * @module
  */
 
 import { placesOf } from './rules.js';
 
-/** @typedef {import('../../api.js').RankView} RankView */
-
-/** The length of a whole key. A notice has only the first digits. */
-const KEY_DIGITS = 64;
-
 /**
- * Lists the players by place, without a host who has neither bought in nor bet. Those without a `place` come last.
- *
- * @param {import('../../types.js').GameView} view
+ * @param {import('../../types.js').GameView} game
  * @param {'tonight' | 'overall'} period
  * @param {import('./record.js').NightRecord | null} record
- * @param {string[]} [staking] Players with bets up, if the view lacks the stakes.
+ * @param {string[]} [staking] Players with bets up, if `game` lacks the stakes.
  */
-export function ranking(view, period, record, staking = []) {
-  const host = view.host.peer;
-  const tonight = period === 'tonight' ? record : null;
-  const tournament = tonight?.tournament ?? null;
-  // The chain does not show that a player who broke even has bet.
-  const bettors = [...(record?.bettors[period] ?? []), ...staking];
-  const hasBet = (/** @type {RankView} */ row) =>
-    row.net !== 0 || row.on_table > 0 || bettors.includes(row.player.peer);
-  const listed = view[period].players.filter((row) => row.player.peer !== host || row.bought_in > 0 || hasBet(row));
-  // The host can drop a member from the chain's standings, which must not take away a score.
-  const unlisted = Object.keys(tournament?.scores ?? {}).filter(
-    (key) => key.length === KEY_DIGITS && !listed.some(({ player }) => player.peer === key),
+export function ranking(game, period, record, staking = []) {
+  const { players } = game[period];
+  const view = record?.view;
+  const tonight = period === 'tonight' ? view : null;
+  const results = tonight
+    ? { ...tonight.results, tournament: tonight.plan.tournament }
+    : { started_ms: 0, bettors: view?.season_bettors ?? [] };
+  const placed = placesOf(
+    game.host.peer,
+    players.map(({ player: { peer }, bought_in: bought, net, on_table: stakes }) => [
+      peer,
+      bought,
+      net,
+      stakes > 0 || staking.includes(peer),
+    ]),
+    results,
   );
-  const rows = [...listed, ...unlisted.map(emptyRow)];
-  const contestants = rows.map((row) => {
-    const key = row.player.peer;
-    return { key, net: row.net, hasBet: hasBet(row), isBank: key === host };
-  });
-  return placesOf(contestants, tournament, tonight?.contest.contenders ?? null).map((placed) => {
-    const row = /** @type {RankView} */ (rows[placed.index]);
-    const { place, score, missed } = placed;
-    return {
-      ...row,
-      place,
-      score,
-      missed,
-      /** The figure that decides the place. */
-      result: score ?? row.net,
-      rollOff: placed.roll_off,
-      isLate: placed.is_late,
-      isBanned: placed.is_banned,
-      received: tonight?.receivedBy(row.player.peer) ?? 0,
-      brought: tonight?.contest.brought[row.player.peer] ?? 0,
-    };
-  });
+  return placed.map(({ roll_off: rollOff, is_late: isLate, is_banned: isBanned, bought_in: boughtIn, ...row }) => ({
+    ...row,
+    /** The figure that decides the place. */
+    result: row.score ?? row.net,
+    boughtIn,
+    rollOff,
+    isLate,
+    isBanned,
+    /** `NaN` if they are not known. */
+    chips: players.find(({ player }) => player.peer === row.key)?.chips ?? NaN,
+    brought: tonight?.plan.brought[row.key] ?? 0,
+  }));
 }
 
-/** @param {string} peer */
-const emptyRow = (peer) =>
-  /** @type {RankView} */ ({ player: { peer }, bought_in: 0, net: 0, on_table: 0, chips: NaN });
+/**
+ * The net winnings of the players without a row. The chain's own figure includes members whom the host has forgotten
+ * since the close, and who keep theirs.
+ *
+ * @param {{net: number}[]} rows @param {number} bank The bank's net winnings.
+ */
+export const othersOf = (rows, bank) => rows.reduce((rest, { net }) => rest - net, 0 - bank);

@@ -8,16 +8,17 @@
 
 import { ofGame } from '../ui/stored.js';
 import { RollLog } from './log.js';
-import { isReadable } from './rules.js';
+import { placesOf } from './rules.js';
+import { upgrade } from './upgrade.js';
 
 /** @typedef {import('../../types.js').Night} Night */
 /** @typedef {import('../../types.js').NightResults} NightResults */
+/** @typedef {import('../../types.js').NightView} NightView */
 /** @typedef {import('../../types.js').Report} Report */
-/** @typedef {import('../../types.js').Tournament} Tournament */
 /** @typedef {{name: string, colour: number, balance: number | null}} Member `balance` is from after the table closed. */
 /** @typedef {'night' | 'previous-night'} Slot The name under which a record is stored. */
 
-const VERSION = 1;
+const VERSION = 2;
 /** A longer record is stored without its rolls. 500 rolls of 12 players take about 50,000 characters. */
 const MAX_LENGTH = 300_000;
 
@@ -26,22 +27,18 @@ export class NightRecord {
   name = '';
   /** By key. @type {Map<string, Member>} */
   members = new Map();
-  /** The players who are known to have had a bet decided. @type {{tonight: string[], overall: string[]}} */
-  bettors = { tonight: [], overall: [] };
-  /** @type {import('../../types.js').Contest} */
-  contest = { contenders: null, received: {}, tournament: null, brought: {}, isFinal: false };
-  /** The result of the page's own check, once it has the host's signed record. @type {Report | null} */
+  /** The host's signed plan and results, with the scores of `report`. @type {NightView | null} */
+  view = null;
+  /** The result of the page's own check of a tournament. @type {Report | null} */
   report = null;
+  /** The round whose receipt the node needs next. @type {number | null} */
+  wantedRoll = null;
   /** Whether the report is from an earlier visit. */
   #isReportStored = false;
-  /** The node's latest report, as JSON. */
+  /** The node's latest response, as JSON. */
   #reported = '';
-  /** When the host announced that it was stopping, on the page's clock; 0 once it is back. */
-  stoppedAt = 0;
   /** Whether the page has shown the final standings. */
   isSeen = false;
-  /** How far block time was ahead when the night started, according to the host. */
-  leadMs = 0;
 
   /** @param {string} network @param {string} host @param {Night} night */
   constructor(network, host, night) {
@@ -54,37 +51,21 @@ export class NightRecord {
   /** Returns `null` if the stored record is missing, damaged, or of another version or network. @param {string} network @param {Slot} slot */
   static load(network, slot = 'night') {
     try {
-      const {
-        version,
-        network: storedFor,
-        host,
-        night,
-        name,
-        members,
-        log,
-        bettors,
-        contest,
-        stoppedAt,
-        isSeen,
-        leadMs,
-        report,
-      } = JSON.parse(ofGame.get(slot) ?? '');
+      const stored = JSON.parse(ofGame.get(slot) ?? '');
+      const { version, host, night, name, members, log, view, isSeen, report } = upgrade(stored);
       const rows = [...night.tonight.players, ...night.overall.players];
       if (
         version !== VERSION ||
-        storedFor !== network ||
+        stored.network !== network ||
         !rows.every(({ key, net }) => typeof key === 'string' && Number.isFinite(net))
       )
         return null;
       const record = new NightRecord(network, host, night);
       [record.name, record.members] = [name, new Map(members)];
-      // Earlier versions did not store these.
-      [record.stoppedAt, record.isSeen] = [Number(stoppedAt ?? 0), Boolean(isSeen ?? !night.is_open)];
-      record.leadMs = Number(leadMs ?? 0);
-      record.addBettors(bettors?.tonight ?? [], bettors?.overall ?? []);
-      record.updateContest(contest ?? {});
-      if (report && isReadable(report.tournament) && [report.alarms, report.claims].every(Array.isArray))
-        [record.report, record.#isReportStored] = [{ ...report, has_proof: false }, true];
+      record.isSeen = Boolean(isSeen);
+      if (view && isReadable(host, view)) record.view = view;
+      if (record.tournament && report && [report.alarms, report.claims].every(Array.isArray))
+        [record.report, record.#isReportStored] = [{ ...report, missing_receipts: null }, true];
       if (log) record.log = RollLog.parse(night.started_ms, log);
       return record;
     } catch {
@@ -94,21 +75,8 @@ export class NightRecord {
 
   /** @param {Slot} slot */
   store(slot = 'night') {
-    const { network, host, night, name, log, bettors, contest, stoppedAt, isSeen, leadMs, report } = this;
-    const brief = {
-      version: VERSION,
-      network,
-      host,
-      night,
-      name,
-      members: [...this.members],
-      bettors,
-      contest,
-      stoppedAt,
-      isSeen,
-      leadMs,
-      report,
-    };
+    const { network, host, night, name, log, view, isSeen, report } = this;
+    const brief = { version: VERSION, network, host, night, name, members: [...this.members], view, isSeen, report };
     const whole = JSON.stringify({ ...brief, log });
     if (whole.length > MAX_LENGTH || !ofGame.set(slot, whole)) ofGame.set(slot, JSON.stringify(brief));
   }
@@ -124,19 +92,6 @@ export class NightRecord {
     const isFinal = !before.is_open && !night.is_open;
     this.night = isFinal ? { ...night, tonight: before.tonight, overall: before.overall } : night;
     return JSON.stringify(this.night) !== JSON.stringify(before);
-  }
-
-  /**
-   * Removes the arrivals and buy-ins since the table closed. The winnings and their order stay as they were proved.
-   *
-   * @param {Record<string, number>} closed The buy-ins at the close according to the host, by key.
-   */
-  freeze(closed) {
-    const { is_open: isOpen, tonight } = this.night;
-    const players = tonight.players
-      .filter(({ key, net }) => net !== 0 || key in closed)
-      .map((row) => ({ ...row, bought_in: Math.min(row.bought_in, closed[row.key] ?? row.bought_in) }));
-    if (!isOpen) this.night = { ...this.night, tonight: { ...tonight, players } };
   }
 
   /**
@@ -160,49 +115,31 @@ export class NightRecord {
     return true;
   }
 
-  /** @param {string[]} tonight @param {string[]} [overall] */
-  addBettors(tonight, overall = []) {
-    const { bettors } = this;
-    this.bettors = {
-      tonight: [...new Set([...bettors.tonight, ...tonight])],
-      overall: [...new Set([...bettors.overall, ...tonight, ...overall])],
-    };
-  }
-
-  /** Replaces the parts that are given. @param {Partial<import('../../types.js').Contest>} news */
-  updateContest({
-    contenders = this.contest.contenders,
-    received,
-    brought,
-    isFinal,
-    tournament = this.contest.tournament,
-  }) {
-    this.contest = {
-      contenders: contenders && [...contenders],
-      received: received ?? this.contest.received,
-      tournament: newerOf(this.contest.tournament, tournament && isReadable(tournament) ? tournament : null),
-      isFinal: isFinal ?? this.contest.isFinal,
-      brought: { ...this.contest.brought, ...brought },
-    };
-  }
-
-  /** Takes over the node's report. Returns whether it was news. @param {Report | null} news */
-  updateReport(news) {
-    // After a reload, the node needs a while to get as far as it was.
+  /** Takes over what the node has of the host's record. Returns whether it was news. @param {import('../../types.js').NightReport | null} news */
+  updateSigned(news) {
+    const text = JSON.stringify(news);
+    if (!news || text === this.#reported) return false;
+    [this.#reported, this.wantedRoll] = [text, news.wanted_roll];
+    // After a reload, the node may need a while to get as far as it was.
     const stored = this.#isReportStored ? this.report : null;
-    if (stored && Object.keys(stored.tournament.scores).length && !(news && replaces(news, stored))) return false;
-    this.#isReportStored = false;
-    if (JSON.stringify(news) === this.#reported) return false;
-    this.#reported = JSON.stringify(news);
+    this.#isReportStored = Boolean(stored && isAhead(stored, news.report));
     // JavaScript cannot hold every figure that a host can sign. The alarms must still be shown.
-    const tournament = news && (isReadable(news.tournament) ? news.tournament : this.tournament);
-    this.report = news && tournament && { ...news, tournament };
+    const signed = isReadable(this.host, news.view) ? news.view : this.view;
+    if (!signed) return false;
+    const known = this.view ?? signed;
+    // A record of release 0.8.0 has only the tournament.
+    const { plan, results, ...others } = signed.plan.first_round === null ? known : signed;
+    const tournament = this.#isReportStored ? this.tournament : signed.plan.tournament;
+    // A closed table has no goal, but its last roll is still on screen.
+    const goal = results.closed ? known.plan.goal : plan.goal;
+    this.view = { ...others, plan: { ...plan, goal, tournament }, results: { ...results, tournament: null } };
+    if (!this.#isReportStored) this.report = news.report && tournament && { ...news.report, tournament };
     return true;
   }
 
   /** The terms and scores, if the night is a tournament: the page's own, or else the host's word. */
   get tournament() {
-    return this.report?.tournament ?? this.contest.tournament;
+    return this.view?.plan.tournament ?? null;
   }
 
   /** The course of the tournament, from the rolls that the page has verified. @returns {import('../../types.js').Story | null} */
@@ -214,23 +151,23 @@ export class NightRecord {
   /** Whether a bet or a tournament's come-out has been decided. */
   get isPlayed() {
     const hasResults = this.night.tonight.players.some(({ net }) => net !== 0);
-    return hasResults || this.bettors.tonight.length > 0 || Boolean(this.tournament?.played);
+    return hasResults || Boolean(this.view?.results.bettors.length || this.tournament?.played);
   }
 
-  /** The keys of the game's members, tonight's players first, and of the host. */
+  /** The keys of tonight's players, including any whom the host has forgotten since. */
+  get players() {
+    const signed = { ...this.view?.results.nets, ...this.tournament?.scores };
+    return [...new Set([...this.night.tonight.players.map(({ key }) => key), ...Object.keys(signed)])];
+  }
+
+  /** The keys of those, of the game's other members, and of the host. */
   get keys() {
-    const { tonight, overall } = this.night;
-    return [...new Set([...[...tonight.players, ...overall.players].map(({ key }) => key), this.host])];
+    return [...new Set([...this.players, ...this.night.overall.players.map(({ key }) => key), this.host])];
   }
 
   /** Whether a tournament's scores are the last, even if it has ended early. */
   get hasFinalScores() {
-    return this.report ? Boolean(this.report.tournament.has_ended) : this.contest.isFinal;
-  }
-
-  /** The chips that a player has received from others tonight. @param {string} key */
-  receivedBy(key) {
-    return Object.entries(this.contest.received).find(([prefix]) => key.startsWith(prefix))?.[1] ?? 0;
+    return Boolean(this.report ? this.report.tournament.has_ended : this.view?.results.closed);
   }
 
   /** The standings in the form that an open table has. Chips are `NaN` where they are not known. */
@@ -258,24 +195,22 @@ export class NightRecord {
   }
 }
 
-/** Whether a new report says more than one from an earlier visit. @param {Report} news @param {Report} stored */
-function replaces(news, stored) {
+/** Whether a report from an earlier visit says more than the node's. @param {Report} stored @param {Report | null} news */
+function isAhead(stored, news) {
+  if (!Object.keys(stored.tournament.scores).length) return false;
+  if (!news) return true;
   const [now, before] = [news.tournament, stored.tournament];
   const isLater = now.next_roll !== before.next_roll || now.has_ended !== before.has_ended;
-  return news.is_computed || !stored.is_computed || isLater || news.alarms.length > stored.alarms.length;
+  return stored.is_computed && !news.is_computed && !isLater && news.alarms.length <= stored.alarms.length;
 }
 
-/**
- * Chooses between two of the host's accounts of one night. A notice can be seconds older than a response of the host's
- * node, and another node may have lost the notices. The host's node is always right, even if a restore has undone rolls.
- *
- * @param {Tournament | null} known
- * @param {Tournament | null} news
- */
-export function newerOf(known, news) {
-  if (news?.next_roll || !known || !Object.keys(known.scores).length) return news;
-  if (!news || news.played < known.played) return known;
-  return news.played === known.played && known.next_roll ? known : news;
+/** Whether the core takes a view back. A stored one may be damaged. @param {string} host @param {NightView} view */
+function isReadable(host, { plan, results }) {
+  try {
+    return Boolean(placesOf(host, [], { ...results, tournament: plan.tournament }));
+  } catch {
+    return false;
+  }
 }
 
 /** @param {NightResults} results @param {string} player */

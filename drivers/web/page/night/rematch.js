@@ -16,8 +16,6 @@ import { action } from '../ui/forms.js';
 
 const text = words.rematch;
 const MAX_FACES = 5;
-/** The time that the host's program usually needs to list a request. */
-const LISTING_MS = 300;
 /** A request that the host does not list is repeated after this time, and this often while the page is online. */
 const [RESEND_MS, MAX_RESENDS] = [5000, 6];
 
@@ -46,7 +44,7 @@ export class Rematch {
   }
 
   /**
-   * Returns whether the host takes wishes, which an older one does not.
+   * Returns whether the host takes wishes.
    *
    * @param {import('./summary.js').Summary} summary
    * @param {boolean} isGuest Whether this page can ask, unlike the host's and a TV.
@@ -76,8 +74,6 @@ export class Rematch {
     this.show(this.#summary, true);
     void this.#resend();
     await night.askForRematch();
-    await sleep(LISTING_MS);
-    void night.refresh();
   }
 
   /** The request is a chat message, which is lost while the host is down. */

@@ -1,7 +1,6 @@
 // @ts-check
 /**
- * Asks the core for a night's stakes, limits, scores and places, and for the meaning of the host's notices
- * (`src/rules.rs`). The page has no copy of these rules.
+ * Asks the core for a night's stakes, limits, scores and places (`src/rules.rs`). The page has no copy of these rules.
  *
  * @module
  */
@@ -36,20 +35,13 @@ const listOf = ({ key, point, line = 0, onTable = 0 }) => [key, Boolean(point), 
 /** The usual number of come-outs in a tournament's round. @returns {number} */
 export const usualComeOuts = () => ask('come_outs');
 
-/**
- * Reads a chat line. `is_signal` is whether it is meant for programs.
- *
- * @param {string} text
- * @param {boolean} isFromHost
- * @returns {{is_signal: boolean, is_stop: boolean, terms: Partial<import('../../types.js').NightTerms> | null}}
- */
-export const readLine = (text, isFromHost) => ask({ line: [text, isFromHost] });
+/** Whether a chat line is a request to the host's program. @param {string} text @returns {boolean} */
+export const isRequest = (text) => ask({ is_request: text });
 
 /**
- * Whether a player who has had `boughtIn` chips tonight may get `amount` more. A notice has no amounts, so only the host's
- * program can then refuse.
+ * Whether a player who has had `boughtIn` chips tonight may get `amount` more.
  *
- * @param {NonNullable<import('../../types.js').NightTerms['rebuys']>} limit @param {number} boughtIn @param {number} amount
+ * @param {NonNullable<import('../../types.js').NightPlan['rebuys']>} limit @param {number} boughtIn @param {number} amount
  * @returns {boolean}
  */
 export const allowsRebuy = (limit, boughtIn, amount) =>
@@ -65,15 +57,6 @@ export const allowsRebuy = (limit, boughtIn, amount) =>
  */
 export const progressOf = (tournament) => askAbout('progress', tournament);
 
-/** Whether the core accepts a tournament. A stored or reported one may be damaged. @param {Tournament} tournament */
-export function isReadable(tournament) {
-  try {
-    return Boolean(progressOf(tournament));
-  } catch {
-    return false;
-  }
-}
-
 /** Whether a round has ended, and the next has had no roll. @param {Tournament} tournament @param {number | null} [point] */
 export function isBetweenRounds(tournament, point) {
   const { round, come_out: comeOut, left } = progressOf(tournament);
@@ -82,13 +65,13 @@ export function isBetweenRounds(tournament, point) {
 
 /**
  * A player's figures or, before they have entered, those with which they would. `limit` is for all bets that count in
- * full, `room` what is left for others than the stake, and `freed_line` a returned line bet that still counts.
+ * full, and `room` what is left for others than the stake.
  * `is_new` is whether they have yet to bet a stake, and `risk` classifies `onTable`.
  *
  * @param {Tournament} tournament
  * @param {Seat} seat
  * @returns {{score: number, skipped: number, limit: number, room: number, has_place: boolean, has_entered: boolean,
- *   due: number, freed_line: number, is_new: boolean, risk: 'usual' | 'big' | 'all_in'}}
+ *   due: number, is_new: boolean, risk: 'usual' | 'big' | 'all_in'}}
  */
 export const positionOf = (tournament, seat) => askAbout('position', tournament, listOf(seat));
 
@@ -106,13 +89,15 @@ export const chaseOf = (tournament, seat, allowed, hasDontPass) =>
   askAbout('chase', tournament, listOf(seat), allowed, hasDontPass);
 
 /**
- * Lists players by place, each with its `index` in `rows`. Those without a place come last.
+ * Returns the rows to show, by place. Those without a place come last.
  *
- * @param {{key: string, net: number, hasBet: boolean, isBank: boolean}[]} rows Highest net winnings first.
- * @param {Tournament | null} tournament
- * @param {string[] | null} contenders
- * @returns {{index: number, rank: number, place: number | null, score: number | null, missed: number | null,
- *   roll_off: number[], is_late: boolean, is_banned: boolean}[]}
+ * @param {string} host
+ * @param {[key: string, boughtIn: number, net: number, hasStakes: boolean][]} rows The chain's.
+ * @param {Partial<import('../../types.js').SignedResults>} results
+ * @returns {{key: string, place: number | null, bought_in: number, net: number, received: number, score: number | null,
+ *   missed: number | null, roll_off: number[], is_late: boolean, is_banned: boolean}[]}
  */
-export const placesOf = (rows, tournament, contenders) =>
-  ask({ places: [rows.map(({ key, net, hasBet, isBank }) => [key, net, hasBet, isBank]), tournament, contenders] });
+export const placesOf = (host, rows, results) => ask({ places: [host, rows, results] });
+
+/** Adds the words to an award that release 0.8.0 has stored. @param {object} award @returns {import('../../types.js').Award} */
+export const describeAward = (award) => ask({ award });

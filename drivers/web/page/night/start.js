@@ -85,7 +85,8 @@ export class NightLobby {
     const awaitsChips = terms?.equal_chips && !isListed('tonight');
     // In a practice game, the bots hand the dice to the host's player once that one sits.
     const others = record.night.tonight.players.filter(({ key }) => key !== own && key !== record.host);
-    const isPractice = hostLink.isHeld && others.length > 0 && others.every(({ key }) => terms?.bots?.includes(key));
+    const isPractice =
+      hostLink.isHeld && others.length > 0 && others.every(({ key }) => record.view?.bots.includes(key));
     if (
       !isListed('overall') ||
       !(isInLobby || awaitsChips || (isPractice && !terms?.goal && !game.table?.history.length))

@@ -8,9 +8,8 @@
 import { chips, listNames, say, signed } from '../text/format.js';
 import { words } from '../text/closing.js';
 import { counted } from '../text/social.js';
-import { describeAward } from './awards.js';
 import { figuresOf } from './figures.js';
-import { ranking } from './ranking.js';
+import { othersOf, ranking } from './ranking.js';
 import { progressOf } from './rules.js';
 import { checkOf } from './verdict.js';
 
@@ -25,7 +24,7 @@ import { checkOf } from './verdict.js';
  * @property {number[]} rollOff The totals that they threw to break a tie.
  * @property {number | null} score
  * @property {number | null} missed
- * @property {import('./awards.js').Award | null} award
+ * @property {import('../../types.js').Award | null} award
  * @property {{start: number, won: number, lost: number, missed: number} | null} totals The parts of the score.
  * @property {number} wins The tournaments that they have won in this game, according to the host.
  * @property {number} brought
@@ -46,49 +45,25 @@ import { checkOf } from './verdict.js';
  * @param {boolean} page.isLoading Whether more rolls may be available.
  * @param {boolean} [page.isOnline]
  * @param {boolean} [page.isMissed] Whether the next night has started.
- * @param {Record<string, number>} [page.wins] By key.
  */
-export function summaryOf(record, { own, name, isLoading, isOnline = false, isMissed = false, wins = {} }) {
-  const { night, log, members, host, report, story } = record;
-  const awards = new Map(story?.awards.map((award) => [award.key, describeAward(award)]));
+export function summaryOf(record, { own, name, isLoading, isOnline = false, isMissed = false }) {
+  const { night, log, members, host, view, report, story } = record;
+  const awards = new Map(story?.awards.map((award) => [award.key, award]));
   const nameOf = (/** @type {string} */ key) => members.get(key)?.name ?? `player ${key.slice(0, 6)}`;
   /** @param {'tonight' | 'overall'} period @returns {Row[]} */
   const rowsOf = (period) =>
-    ranking(record.standings, period, record).map(
-      ({
-        player: { peer: key },
-        place,
-        isLate,
-        isBanned,
-        rollOff,
-        score,
-        missed,
-        brought,
-        received,
-        net,
-        bought_in: boughtIn,
-      }) => ({
-        key,
-        name: nameOf(key),
-        colour: members.get(key)?.colour ?? 0,
-        place,
-        isLate,
-        isBanned,
-        rollOff,
-        score,
-        missed,
-        award: awards.get(key) ?? null,
-        totals: story?.totals[key] ?? null,
-        wins: wins[key] ?? 0,
-        brought,
-        received,
-        net,
-        boughtIn,
-        chips: members.get(key)?.balance ?? null,
-        isYou: key === own,
-        isHost: key === host,
-      }),
-    );
+    ranking(record.standings, period, record).map(({ key, ...row }) => ({
+      ...row,
+      key,
+      name: nameOf(key),
+      colour: view?.plan.colours[key] ?? members.get(key)?.colour ?? 0,
+      award: awards.get(key) ?? null,
+      totals: story?.totals[key] ?? null,
+      wins: view?.plan.wins[key] ?? 0,
+      chips: members.get(key)?.balance ?? null,
+      isYou: key === own,
+      isHost: key === host,
+    }));
   const rows = rowsOf('tonight');
   const isScored = rows.some(({ score }) => score !== null);
   // A night that is still open is shown only while its host has stopped.
@@ -105,9 +80,9 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
       : null;
   /** @type {'complete' | 'loading' | 'missing'} */
   const state = isComplete ? 'complete' : isLoading ? 'loading' : 'missing';
-  const isChecking = !report?.is_computed && (Boolean(report?.wanted_roll) || (isOnline && state === 'loading'));
+  const isChecking = !report?.is_computed && (Boolean(record.wantedRoll) || (isOnline && state === 'loading'));
   const pending = isChecking && words.verdict[isOnline ? 'checking' : 'checkingLater'];
-  const date = new Date(night.started_ms - record.leadMs).toLocaleDateString('en-GB', {
+  const date = new Date(night.started_ms - (view?.lead_ms ?? 0)).toLocaleDateString('en-GB', {
     day: 'numeric',
     month: 'long',
     year: 'numeric',
@@ -123,12 +98,12 @@ export function summaryOf(record, { own, name, isLoading, isOnline = false, isMi
     isFinale: isScored && !night.is_open,
     check: checkOf(record, nameOf),
     isSigned: report !== null,
-    hasProof: Boolean(record.report?.has_proof),
+    hasProof: (report?.missing_receipts ?? null) !== null,
     startedMs: night.started_ms,
     rows,
     // The first night's table is the season's too.
     season: night.night > 1 && !isScored ? rowsOf('overall').filter(({ place }) => place !== null) : [],
-    others: night.tonight.others_net,
+    others: othersOf(rows, night.tonight.bank_net),
     bank: night.tonight.bank_net,
     state,
     progress: { done: log.size, of: log.span },

@@ -8,8 +8,6 @@
 import { chips, say } from '../text/format.js';
 import { words } from '../text/night.js';
 
-/** @typedef {Partial<import('../../types.js').NightTerms>} Terms */
-
 const text = words.terms;
 
 /** Returns the three sentences of `Tournament::rules`. @param {import('../../types.js').Tournament} tournament */
@@ -18,7 +16,7 @@ export function tournamentRules({ chips: n, stakes, is_fair: isFair }) {
   return rules.map((rule) => say(rule, { n: chips(n), stakes: stakes.map(chips).join(text.then) }));
 }
 
-/** Returns a short sentence for each term; none while they are unknown. @param {Terms | null} terms */
+/** Returns a short sentence for each term; none while they are unknown. @param {import('../../types.js').NightPlan | null} terms */
 export function describeTerms(terms) {
   if (!terms) return [];
   if (terms.tournament) return tournamentRules(terms.tournament);
@@ -30,8 +28,9 @@ export function describeTerms(terms) {
   ];
 }
 
-/** Returns one line for somebody who has not bet tonight; an empty one if the host has set no terms. @param {Terms | null} terms */
-export function termsForArrival(terms) {
-  if (terms?.contenders) return text.late;
-  return terms?.tournament || terms?.goal || terms?.rebuys || terms?.equal_chips ? describeTerms(terms).join(' ') : '';
+/** Returns one line for somebody who has not bet tonight; an empty one if the host has set no terms. @param {import('../../types.js').NightView | null} [view] */
+export function termsForArrival(view) {
+  if (view?.results.contenders) return text.late;
+  const plan = view?.plan;
+  return plan?.tournament || plan?.goal || plan?.rebuys || plan?.equal_chips ? describeTerms(plan).join(' ') : '';
 }

@@ -67,6 +67,8 @@ export class PageNode extends EventTarget {
   /** @type {string | null} The key of the ticket's chips. */ #voucher = null;
   /** @type {string | null} The network's keys, until a response shows that they work. */ #newKeys = null;
   /** @type {string | null} Kept here too, because the store may be full. */ #genesis = null;
+  /** The nights that the core follows, as JSON. */
+  #nights = '';
   #hasResponse = false;
   #medium = connection?.type;
 
@@ -169,7 +171,8 @@ export class PageNode extends EventTarget {
     setup.kept_for = server.network;
     for (const name of OF_NETWORK) setup[name] = profile.read(name) ?? undefined;
     this.#core.call('start', [performance.now()], encode(JSON.stringify(setup)));
-    this.#core.run('restore_nights', [], encode(`${profile.read('records') ?? ''} ${profile.read('witness') ?? ''}`));
+    this.#core.run('restore_nights', [], encode(`${profile.read('records') ?? ''} ${profile.read('rolls') ?? ''}`));
+    this.#nights = '';
     profile.write('server', JSON.stringify(server));
     if (setup.genesis) profile.markLatest();
     this.#readInvitation();
@@ -462,21 +465,24 @@ export class PageNode extends EventTarget {
     return this.#core.rule(call);
   }
 
-  /** Chooses the nights whose scores are checked. @param {({host: string} & import('../../types.js').Night)[]} nights The latest last. */
+  /** Chooses the nights whose signed records are followed. @param {({host: string} & import('../../types.js').Night)[]} nights The latest last. */
   checkNights(nights) {
-    const list = nights.map(({ host, started_ms: started, table, is_open: isOpen }) => [host, started, table, isOpen]);
-    this.#run('check_nights', [], encode(JSON.stringify(list)));
+    const list = JSON.stringify(nights.map((night) => [night.host, night.started_ms, night.table, night.is_open]));
+    if (list !== this.#nights) this.#run('check_nights', [], encode((this.#nights = list)));
   }
 
-  /** The checked scores of the night with this start. @param {number} startedMs @returns {import('../../types.js').Report | null} */
+  /** The plan and scores of the night with this start; `null` without its record. @param {number} startedMs @returns {import('../../types.js').NightReport | null} */
   nightReport(startedMs) {
     return this.#halted ? null : this.#core.call('night_report', [startedMs]);
   }
 
-  /** The file that proves that night's result; empty while it is incomplete. @param {number} startedMs @param {{key: string, name: string}[]} players */
+  /** The file that proves that night's result. It is empty while the node fetches receipts for it. @param {number} startedMs @param {{key: string, name: string}[]} players */
   nightProof(startedMs, players) {
+    if (this.#halted) return new Uint8Array();
     this.#core.run('night_proof', [startedMs], encode(players.map(({ key, name }) => `${key} ${name}`).join('\n')));
-    return this.#core.output();
+    const bytes = this.#core.output();
+    this.#turn();
+    return bytes;
   }
 
   /** @param {number} id A table. @returns {Promise<import('../../types.js').Membership | null>} */
@@ -485,27 +491,14 @@ export class PageNode extends EventTarget {
   }
 
   /**
-   * Asks the page's server for the terms of a host's night. At a gateway or static host, it asks the host's node.
-   *
-   * @param {string} host
-   * @returns {Promise<import('../../types.js').NightTerms | null>}
-   */
-  nightTerms(host) {
-    return this.#askServer(host, { type: 'night', host });
-  }
-
-  /**
-   * Asks the same node what the dice are waiting for. The answer has no proof.
+   * Asks the page's server what the dice are waiting for. At a gateway or static host, it asks the host's node. The
+   * answer has no proof.
    *
    * @param {string} host
    * @returns {Promise<import('../../api.js').DiceWaitView | null>}
    */
   diceWait(host) {
-    return this.#askServer(host, { type: 'dice_wait' });
-  }
-
-  /** @param {string} host @param {{type: string, host?: string}} request */
-  #askServer(host, request) {
+    const request = { type: 'dice_wait' };
     if (!this.isStandalone) return post('keys', request, this.accessToken);
     if (this.#hostSession?.host !== host)
       this.#hostSession = new KeySession(this.condition.network, host, () => this.endpointsOf(host));
@@ -629,8 +622,6 @@ export class PageNode extends EventTarget {
       this.#routes.addDirectory(value);
       return this.#links.review();
     }
-    // If the store is full, an outdated memory of the player's bets could accuse an honest host.
-    if (name === 'witness') this.#profile.remove(name);
     if (name === 'keys') this.#newKeys = value;
     else this.#profile.write(name, String(value));
     if (name !== 'genesis') return;

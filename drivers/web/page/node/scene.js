@@ -7,7 +7,8 @@
  */
 
 import { isNamed, label, learn, relearn, stalest } from '../social/names.js';
-import { Palette } from '../ui/avatar.js';
+import { colourAmong } from '../ui/avatar.js';
+import { sleep } from './server.js';
 import { StallDetector, stallOf } from './stall.js';
 
 /** @typedef {import('../../types.js').Person} Person */
@@ -23,6 +24,7 @@ const REFRESHED_PER_CHANGE = 2;
 const REFRESHES_PER_ROUND = 4;
 /** The rate limit for receipts, at two thirds of a link's budget: a burst, then one per interval. */
 const [RECEIPT_BURST, RECEIPT_MS] = [24, 300];
+const RECORD_POLL_MS = 25;
 
 /** The page's knowledge of people. The node fires `change` when a name arrives or the network stalls. */
 export class Scenes {
@@ -31,9 +33,10 @@ export class Scenes {
   #stall;
   /** The seated players of the latest scene. @type {string[]} */
   #seated = [];
-  /** The members on the rail who have no seat. They get the next free colours. @type {string[]} */
+  /** The members on the rail who have no seat. @type {string[]} */
   arrivals = [];
-  #palette = new Palette();
+  /** The colours in the night's plan, by key. @type {Record<string, number>} */
+  #colours = {};
   #seen = { round: '', table: '', refreshes: 0 };
   /** @type {string[] | null} */
   #validators = null;
@@ -125,10 +128,15 @@ export class Scenes {
 
   /** Returns a player with the cached name. @param {string} key @returns {Person} */
   person(key) {
-    // When a page sees several arrivals at once, its own player is the newest.
-    const arrivals = [...this.arrivals].sort((a, b) => Number(a === this.#own) - Number(b === this.#own));
-    const colour = this.#palette.colour(key, [...this.#seated, ...arrivals]);
+    const colour = this.#colours[key] ?? colourAmong(key, [...this.#seated, ...this.arrivals], this.#colours);
     return { key, name: label(key), colour, isYou: key === (this.#own || this.#node.condition.peer) };
+  }
+
+  /** @param {Record<string, number>} colours Those in the night's plan. */
+  useColours(colours) {
+    if (JSON.stringify(colours) === JSON.stringify(this.#colours)) return;
+    this.#colours = colours;
+    this.#changed();
   }
 
   /** Returns players, once their names are known. @param {string[]} keys */
@@ -161,12 +169,28 @@ export class Scenes {
     const now = performance.now();
     this.#refilledAt = Math.max(this.#refilledAt, now) + RECEIPT_MS;
     const wait = this.#refilledAt - now - RECEIPT_BURST * RECEIPT_MS;
-    if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
+    if (wait > 0) await sleep(wait);
   }
 
   /** Fetches the latest night of a host's game, if there is one. @param {string} host @returns {Promise<import('../../types.js').Night | null>} */
   night(host) {
     return this.#ask({ ask: 'night', host });
+  }
+
+  /**
+   * Waits for the signed record of the night at a table. A game that no program runs has none.
+   *
+   * @param {string} host @param {number} table @param {number} waitMs
+   */
+  async signedNight(host, table, waitMs) {
+    const [node, night] = [this.#node, await this.night(host)];
+    if (night?.table !== table) return null;
+    const read = () => node.nightReport(night.started_ms)?.view;
+    if (!read()) node.checkNights([{ host, ...night }]);
+    for (let waited = 0; !read() && waited < waitMs; waited += RECORD_POLL_MS) await sleep(RECORD_POLL_MS);
+    const view = read() ?? null;
+    if (view) this.useColours(view.plan.colours);
+    return view;
   }
 
   /**

@@ -5,9 +5,10 @@
  * @module
  */
 
-import { readLine } from '../night/rules.js';
+import { BREAK, isRequest } from '../night/rules.js';
 import { causeOf } from '../node/server.js';
 import { clock } from '../text/format.js';
+import { words as nightWords } from '../text/night.js';
 import { trouble, words } from '../text/social.js';
 import { avatar, colourOf } from '../ui/avatar.js';
 import { h, put, tell } from '../ui/dom.js';
@@ -139,8 +140,8 @@ export class Chat extends EventTarget {
     this.dispatchEvent(new Event('change'));
   }
 
-  /** Adds the node's new messages to the stored ones. @param {{id: number, owner: string}} table @param {string} own */
-  #collect({ id: table, owner }, own) {
+  /** Adds the node's new messages to the stored ones. @param {{id: number}} table @param {string} own */
+  #collect({ id: table }, own) {
     const { node } = this.#game;
     const room = `${node.condition.network.slice(0, 16)}.${table}`;
     if (room !== this.#room) {
@@ -152,9 +153,7 @@ export class Chat extends EventTarget {
     const [scene, before] = [this.#scene, String(this.#silenced)];
     if (scene) this.#silenced = [...(scene.table.hosting?.muted ?? []), ...(scene.table.hosting?.removed ?? [])];
     const known = new Set(this.#lines.map(idOf));
-    const isSignal = (/** @type {{from: string, text: string}} */ { from, text }) =>
-      readLine(text, from === owner).is_signal;
-    const added = node.chat(table).filter((line) => !known.has(idOf(line)) && !isSignal(line));
+    const added = node.chat(table).filter((line) => !known.has(idOf(line)) && !isRequest(line.text));
     this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(
       -MAX_LINES,
     );
@@ -227,6 +226,7 @@ export class Chat extends EventTarget {
     if (!text || id === null || this.#isSending) return;
     if (new TextEncoder().encode(text).length > MAX_BYTES) return this.#sheet.error(words.chat.tooLong);
     if (!node.condition.online) return this.#sheet.error(words.chat.offline);
+    if (text === BREAK && this.#game.night.terms?.breaks_off) return this.#sheet.error(nightWords.hold.off);
     this.#sheet.error('');
     this.#isSending = true;
     try {

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { ranking } from '../night/ranking.js';
+import { othersOf, ranking } from '../night/ranking.js';
 import { describeTerms } from '../night/terms.js';
 import { checkOf, verdictOf } from '../night/verdict.js';
 import { chips, say, signed } from '../text/format.js';
@@ -100,7 +100,7 @@ export class Standings {
     const scene = this.#game.node.company.latest(this.#game.id);
     if (!scene || this.#isFetching) return;
     // A transfer changes no result. One that the host does not announce shows after the next roll.
-    const transfers = JSON.stringify([scene.table.round, this.#game.night.record?.contest.received]);
+    const transfers = JSON.stringify([scene.table.round, this.#game.night.record?.view?.results.received]);
     if (transfers !== this.#transfers) [this.#transfers, this.#results] = [transfers, ''];
     else if (scene === this.#scene) return;
     [this.#scene, this.#isFetching] = [scene, true];
@@ -132,17 +132,16 @@ export class Standings {
     // Without a connection, the stored standings are the latest.
     const stored = node.condition.online ? undefined : night.record?.standings;
     const view = id === null ? node.company.ended : (stored ?? (this.#known?.id === id ? this.#known.view : undefined));
-    const people = view?.overall.players.map(({ player }) => this.#game.node.company.person(player.peer));
     const missing = () => [h('p', { class: 'quiet' }, view === null ? text.noGame : words.loading)];
     this.#switch.hidden = !view;
     for (const button of this.#periods) button.setAttribute('aria-pressed', String(button.value === this.#period));
     tell(this.#terms, this.#period === 'tonight' ? describeTerms(night.terms).join(' ') : '');
     this.#terms.hidden = !this.#terms.textContent;
     const record = view && night.recordOf(view.table);
-    const shown = [view === null, view, people, record?.bettors, record?.contest, record?.report, night.terms?.offline];
-    redraw(this.#content, [shown, this.#period, night.terms?.wins], () =>
-      view ? this.#table(view, this.#period, false) : missing(),
-    );
+    const keys = [...(view?.overall.players.map(({ player }) => player.peer) ?? []), ...(record?.players ?? [])];
+    const people = keys.map((key) => node.company.person(key));
+    const shown = [view === null, view, people, record?.view, record?.report];
+    redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
     if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
   }
 
@@ -153,17 +152,18 @@ export class Standings {
     const players = ranking(view, period, record);
     const tournament = period === 'tonight' ? record?.tournament : null;
     const check = tournament && checkOf(record, (key) => this.#game.node.company.person(key).name);
-    const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
+    const { bank_net: bank, bank_chips: bankChips } = view[period];
+    const others = othersOf(players, bank);
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
     const hasScores = players.some(({ score }) => score !== null);
     const listed = isBoard ? players.slice(0, tournament ? SCORE_ROWS : BOARD_ROWS) : players;
     const rows = listed.map((row) => {
-      const person = this.#game.node.company.person(row.player.peer);
+      const person = this.#game.node.company.person(row.key);
       const isOwn = person.isYou && !isBoard;
       // The host's account holds the network's supply, which is not for a shared screen.
-      const isPrivate = isBoard && row.player.peer === view.host.peer;
+      const isPrivate = isBoard && row.key === view.host.peer;
       const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
-      const putIn = isBoard || tournament ? 0 : row.bought_in + row.brought;
+      const putIn = isBoard || tournament ? 0 : row.boughtIn + row.brought;
       const wins = period === 'overall' ? night.terms?.wins?.[person.key] : 0;
       const notes = [
         wins && say(text.won, { tournaments: counted(wins, 'tournament') }),

@@ -1,15 +1,15 @@
 // @ts-check
 /**
- * Finds out whether the night at a table is a tournament, so that the page never shows the wrong screen first. It asks
- * the host's node itself, because the night's record is not among the files of the first bet.
+ * Finds out whether the night at a table is a tournament, so that the page never shows the wrong screen first. It reads
+ * the host's record itself, because `night/nights.js` is not among the files of the first bet.
  *
  * @module
  */
 
 import { ofGame } from '../ui/stored.js';
 
-/** The time after which a night counts as ordinary. Through a gateway, a request can take a minute to fail. */
-const TIMEOUT_MS = 8000;
+/** The time after which a night counts as ordinary, and the part of it for a record once the night is proved. */
+const [TIMEOUT_MS, RECORD_MS] = [8000, 2000];
 /** The further time for a tournament's parts to load. Without them, the felt still takes the stake. */
 const LOADING_MS = 30_000;
 
@@ -50,9 +50,9 @@ export class Arrival {
     // A slow host, or one that is starting again, is no sign that the tournament is over.
     if (this.#seen === String(id)) return void setTimeout(settle, LOADING_MS);
     const timer = setTimeout(settle, TIMEOUT_MS);
-    const terms = await this.#game.node.nightTerms(host).catch(() => null);
+    const view = await this.#game.node.company.signedNight(host, id, RECORD_MS).catch(() => null);
     clearTimeout(timer);
-    if (terms?.table !== id || !terms.tournament) settle();
+    if (!view?.plan.tournament) settle();
     else setTimeout(settle, LOADING_MS);
   }
 }

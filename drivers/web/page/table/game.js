@@ -356,14 +356,10 @@ export class Game extends EventTarget {
       isSkipped && words.did.skipped,
       isNewlyRemoved && !wasShooter && words.status.removed,
     ];
-    // A stake that is returned with a freed seat still counts for the score.
-    const isStake = (/** @type {{bet: string}} */ { bet }) =>
-      isTournament && !before.point && /^(dont_)?pass$/.test(bet);
-    const others = returned.filter((up) => !isStake(up));
     const sentences = [
       ...(isTournament ? [] : seating),
       hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && words.did.muted,
-      others.length && say(words.did.returned, { bets: listOf(others) }),
+      returned.length && say(words.did.returned, { bets: listOf(returned) }),
     ].filter(Boolean);
     if (sentences.length) this.tell(sentences.join(' '), true);
   }
@@ -435,7 +431,6 @@ export class Game extends EventTarget {
   /** Sends Ready or Roll. One that comes too late has cost the player nothing, and is dropped silently. @param {'ready' | 'roll'} type */
   async proceed(type) {
     if (!this.seat || this.doing.has(type)) return;
-    this.night.expectRoll(this.seat.round);
     await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) =>
       isLate(cause) ? '' : null,
     );

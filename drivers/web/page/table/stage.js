@@ -104,8 +104,8 @@ export function showStage(game, dice, isTv) {
   mark(byId('net'), { 'data-net': Math.sign(own ? (roll?.own.net ?? 0) : (winners[0]?.net ?? 0)) });
 
   showHistory(game, seat ? point : '');
-  const hasPlayed = night.record?.bettors.tonight.includes(seat?.player ?? '');
-  showPreview(byId('preview'), scene, hasPlayed || night.tournament ? '' : termsForArrival(night.terms));
+  const hasPlayed = night.record?.view?.results.bettors.includes(seat?.player ?? '');
+  showPreview(byId('preview'), scene, hasPlayed || night.tournament ? '' : termsForArrival(night.record?.view));
 }
 
 /** Shows the recent rolls, newest first, and the length of the hand. @param {Game} game @param {string} point */

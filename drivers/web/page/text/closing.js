@@ -17,6 +17,7 @@ export const words = {
     claims: 'These rest on the host’s word:',
     save: 'Save proof',
     saved: 'Anybody can check this file with “bitcraps verify”.',
+    fetching: 'Fetching the rolls for the proof: {n} left.',
     unsaved: 'Some rolls are still missing. Try again in a moment.',
   },
   win: 'win',
@@ -60,18 +61,6 @@ export const words = {
     sum: { start: 'Start', won: 'Won', lost: 'Lost', missed: 'Missed', score: 'Score' },
   },
   /** Each award's title, its fact, and the fact for a value of 1. A fact does not claim that nobody did better. */
-  awards: /** @type {Record<string, string[]>} */ ({
-    big_win: ['Jackpot', 'Won {n} on one roll'],
-    comeback: ['Comeback kid', 'Climbed {n} after a fall'],
-    front_runner: ['Front runner', 'In the lead {n} times', 'In the lead once'],
-    streak: ['On a roll', 'Won {n} come-outs in a row', 'Won a come-out'],
-    hot_shooter: ['Hot shooter', 'Threw {n} winners for Pass', 'Threw a winner for Pass'],
-    high_roller: ['High roller', 'Had {n} riding on one roll'],
-    contrarian: ['Rebel', 'Bet Don’t pass {n} times', 'Bet Don’t pass once'],
-    hard_luck: ['Hard luck', 'Lost {n} on one roll'],
-    reliable: ['Steady hand', 'Bet the stake {n} times', 'Bet the stake once'],
-    spectator: ['Good company', 'Came for the show'],
-  }),
   rematch: {
     ask: 'Ask for a rematch',
     unsent: 'Rematch: not sent yet',

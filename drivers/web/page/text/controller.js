@@ -59,7 +59,6 @@ export const words = {
     comeOut: 'You need {totals}',
     point: 'You need {wins} before {loses}',
     next: 'Your next stake follows a {point} or a 7',
-    stillCounts: 'Your stake was returned, but still counts.',
   },
   card: {
     first: 'Pick your bet',

@@ -126,6 +126,7 @@ export const menuText = {
     lastPlayed: '{name} last played on night {night}.',
     cancel: 'Cancel',
     /** Each tool's button, its confirmation, and the question before one that cannot be undone. */
+    afterRoll: '{name} has the stake up, which must have its roll. This takes effect after the come-out.',
     tools: {
       admit: ['Let in', '{name} is in.'],
       decline: ['Decline', 'You declined {name}’s request.'],

@@ -69,7 +69,7 @@ export const words = {
     usedUp: 'No re-buys left: tonight’s limit is {n}.',
   },
   check: {
-    hostsWord: 'The scores are the host’s word: this device has no signed record to check.',
+    hostsWord: 'The scores are the host’s word: they are not checked on this device yet.',
     alarm: 'The host’s record is wrong.',
     hide: 'Hide',
   },

@@ -62,7 +62,7 @@ export class Missed {
       this.sentence = say(tournament.is_fair ? text.late : text.lateAndLast, { n: chips(score) });
       return;
     }
-    const missed = Object.entries(tournament.scores).find(([key]) => seat.player.startsWith(key))?.[1].missed ?? 0;
+    const missed = tournament.scores[seat.player]?.missed ?? 0;
     const now = { id: `${night.record?.night.started_ms} ${seat.player}`, round: seat.round, score, missed, skipped };
     const [seen, latest] = [this.#seen, this.#latest];
     // A report without a missed stake lasts for one roll.

@@ -110,10 +110,10 @@ export function newsOf(game, entry, roll, moment) {
 }
 
 /** The totals that win the player's line bet, or when the next stake is due. @param {Game} game @param {Entry} entry */
-export function hopeOf({ scene }, { freed_line: freed, left }) {
+export function hopeOf({ scene }, { left }) {
   if (!scene || !left) return '';
   const { seat, needs } = scene;
-  const line = lineOf(seat.bets) || freed;
+  const line = lineOf(seat.bets);
   if (!line) return seat.point && left > 1 ? say(words.hope.next, { point: seat.point }) : '';
   const [own, other] = line > 0 ? [needs.pass, needs.dont_pass] : [needs.dont_pass, needs.pass];
   const list = (/** @type {number[]} */ totals) =>

@@ -32,10 +32,9 @@ export class Presence {
   #attend(isBeatDue) {
     const game = this.#game;
     const { seat, node, doing, night } = game;
-    const { record, terms } = night;
+    const { record } = night;
     if (!seat || !record?.night.is_open || !entryOf(game) || wantsTv()) return;
-    // The stored record may be older than the host's program.
-    if (terms) node.links.sendHeartbeat(record.host, isBeatDue && !document.hidden);
+    node.links.sendHeartbeat(record.host, isBeatDue && !document.hidden);
     const tonight = String(record.night.started_ms);
     const left = doing.has('stand') ? tonight : doing.has('sit') ? null : this.#left;
     if (left !== this.#left) ofGame.set('left', (this.#left = left));

@@ -70,7 +70,6 @@ function obstacleOf({ night, isRolling }, { point, bets, balance, on_table: onTa
   if (!point && !night.isScored) return status.scoring;
   if (due && bets.some(({ bet }) => bet === 'pass' || bet === 'dont_pass')) return say(status.short, values);
   if (due > balance) return say(onTable ? status.tiedUp : score <= stake ? status.awaitsChips : status.tooFew, values);
-  if (point && entry.freed_line && !lineOf(bets)) return words.hope.stillCounts;
   if (due && !entry.has_place) return words.absence.noPlace;
   return hosting?.last_hand && entry.left > 1 ? tableWords.status.lastHand : '';
 }

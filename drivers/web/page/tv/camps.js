@@ -26,11 +26,10 @@ const isOn = (side) => (/** @type {{bet: string}} */ up) => up.bet === side || u
 /** @param {Player} player */
 const lookOf = ({ name, colour, isLeader }) => ({ name, colour, isLeader });
 
-/** The players on a side, with their stakes. A returned stake that still counts is among them. @param {Frame} frame @param {Side} side */
+/** The players on a side, with their stakes. @param {Frame} frame @param {Side} side */
 function membersOf({ players }, side) {
   return players.flatMap((player) => {
-    const freed = Math.max(0, side === 'pass' ? player.freedLine : -player.freedLine);
-    const amount = sumOf(player.bets.filter(isOn(side))) || freed;
+    const amount = sumOf(player.bets.filter(isOn(side)));
     // The tag goes where most of the chips are.
     const risk = player.risk !== 'usual' && 2 * amount >= sumOf(player.bets) ? player.risk : null;
     return amount ? { ...lookOf(player), amount, risk } : [];

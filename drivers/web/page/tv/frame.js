@@ -54,7 +54,6 @@ export function frameOf({ night, rules }, scene, { tournament, story: latest }) 
       bets,
       score: position.score,
       risk: position.risk,
-      freedLine: position.freed_line,
       /** The bets that the latest roll has decided. */
       decided: roll?.results[key]?.bets ?? [],
       /** The latest roll's effect on the score. Without a story, the chips stand in for it. */

@@ -112,5 +112,5 @@ function currentLeaders({ night, table }) {
   const staking = table?.bets.map(({ player }) => player);
   const rows = ranking(record.standings, 'tonight', record, staking);
   const isContested = rows.some(({ place }) => place && place > 1);
-  return rows.filter(({ place }) => isContested && place === 1).map(({ player }) => player.peer);
+  return rows.filter(({ place }) => isContested && place === 1).map(({ key }) => key);
 }

@@ -6,12 +6,11 @@
  */
 
 import { h } from './dom.js';
-import { ofTab } from './stored.js';
 
 /** @typedef {{name: string, colour: number}} Person `colour` is any index; the palette repeats. */
 
 /** The number of `.colour-N` classes in `base.css`. */
-export const COLOURS = 12;
+const COLOURS = 12;
 
 /** The label of one of the host's bots. */
 const BOT = /^bot-(\d{1,2})(#|$)/;
@@ -34,36 +33,18 @@ export const avatar = (person) =>
   h('span', { class: `avatar ${lookOf(person)}`, 'data-initial': initialOf(person), 'aria-hidden': 'true' });
 
 /**
- * Gives each player a colour, which this tab keeps while they are present. A key gets its own colour, or the next free
- * one. The chain does not record the order of arrival, but the set of taken colours does not depend on it, so a
- * newcomer has the same colour on their own page as on the pages that were open before.
+ * Returns the colour of a player whom no night's plan lists, as at a table without a host: the key's own, or the next
+ * free one. It depends only on the game's state, so all screens agree.
+ *
+ * @param {string} key @param {string[]} present In the chain's order. @param {Record<string, number>} planned
  */
-export class Palette {
-  /** @type {Map<string, number>} */
-  #assigned = new Map(
-    [...(ofTab.get('colours') ?? '').matchAll(/(\w+),(\d+)/g)].map(([, key = '', colour]) => [key, Number(colour)]),
-  );
-
-  /** @param {string} key @param {string[]} present The players who need distinct colours, the newest last. */
-  colour(key, present) {
-    for (const other of present) if (!this.#assigned.has(other)) this.#assign(other, present);
-    return this.#assigned.get(key) ?? this.#leastUsed(key);
+export function colourAmong(key, present, planned) {
+  const colours = { ...planned };
+  for (const other of [...present, key]) {
+    const taken = Object.values(colours);
+    let colour = (Number.parseInt(other.slice(0, 4), 16) || 0) % COLOURS;
+    while (taken.length < COLOURS && taken.includes(colour)) colour = (colour + 1) % COLOURS;
+    colours[other] ??= colour;
   }
-
-  /** @param {string} key @param {string[]} present */
-  #assign(key, present) {
-    if (this.#assigned.size >= COLOURS)
-      this.#assigned = new Map([...this.#assigned].filter(([other]) => present.includes(other)));
-    this.#assigned.set(key, this.#leastUsed(key));
-    ofTab.set('colours', String([...this.#assigned]));
-  }
-
-  /** @param {string} key */
-  #leastUsed(key) {
-    const taken = [...this.#assigned.values()];
-    const uses = (/** @type {number} */ colour) => taken.filter((other) => other === colour).length;
-    const own = Number.parseInt(key.slice(0, 4), 16) || 0;
-    const order = Array.from({ length: COLOURS }, (_, step) => (own + step) % COLOURS);
-    return order.reduce((best, colour) => (uses(colour) < uses(best) ? colour : best));
-  }
+  return colours[key] ?? 0;
 }
