@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * One tournament with a phone in each of Chromium, Firefox and WebKitGTK, and a TV, for `.ci/long`. Phones are closed and
- * frozen, and the host restarts. It needs Linux and a display: `xvfb-run -a node --test tests/engines.js`.
+ * frozen, the host restarts, and the result must survive `forget` and a rematch. It needs Linux and a display: `xvfb-run -a node --test tests/engines.js`.
  *
  * It plays the README's tournament, unless `BITCRAPS_COME_OUTS` sets another length of a round, from 2.
  * `BITCRAPS_SHOTS` names a folder for screenshots.
@@ -10,13 +10,14 @@
  */
 
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { Night } from './network.js';
+import { Night, PROGRAM, ask } from './network.js';
 import { stepsOf, uncoveredCentre } from './one-player.js';
 import { PATIENCE } from './people.js';
 import { SIZES } from './screens.js';
@@ -31,6 +32,8 @@ const README = await readFile(new URL('../../../README.md', import.meta.url), 'u
 const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? /--tournament=(\d+)/.exec(README)?.[1]);
 const ROUNDS = 3;
 const MAX_DELAY_MS = 15_000;
+/** A stake stays up for its come-out, so the house throws for an absent shooter after twice the betting time. */
+const SHOOTER_MS = 40_000;
 const POLL_MS = 400;
 /** The time for which a player waits for the effect of a tap. */
 const TAP_INTERVAL_MS = 2000;
@@ -285,7 +288,7 @@ async function playWithout(start, absence, isDecided) {
   const report =
     `${phone.tab.name} ${absence.how} ${absence.hasDice ? 'with' : 'without'} the dice${start.point ? ', point on' : ''}: ` +
     `delay ${(delayMs / 1000).toFixed(1)} s, rolls missed: ${end.round - start.round}`;
-  assert.ok(delayMs <= MAX_DELAY_MS, report);
+  assert.ok(delayMs <= MAX_DELAY_MS + (absence.hasDice && !start.point ? SHOOTER_MS : 0), report);
   await stepsOf(tv).shows(`#tv-scores [title="${phone.name}"][data-state="offline"]`);
   await stepsOf(tv).save(`absence-${start.round}`);
   if (absence.how === 'closed') await phone.tab.open(night.link);
@@ -344,6 +347,54 @@ async function checkClosing() {
     assert.deepEqual({ [tab.name]: await tab.evaluate(readClosing) }, { [tab.name]: expected });
   }
   return expected;
+}
+
+/** Clicks a button, and returns the bytes of the file that it would save. It runs in the page. @param {string} id */
+function savedBy(id) {
+  return new Promise((resolve) => {
+    const link = HTMLAnchorElement.prototype;
+    const [click, createObjectURL] = [link.click, URL.createObjectURL];
+    link.click = () => void (link.click = click);
+    URL.createObjectURL = (blob) => {
+      URL.createObjectURL = createObjectURL;
+      void new Response(/** @type {Blob} */ (blob)).arrayBuffer().then((bytes) => resolve([...new Uint8Array(bytes)]));
+      return 'about:blank';
+    };
+    document.getElementById(id)?.click();
+  });
+}
+
+/** Returns the players' places, names and scores in a CSV file without commas in its cells. @param {string} text */
+function rowsIn(text) {
+  const lines = text.replaceAll('"', '').split(/\r?\n/);
+  const players = lines.map((line) => line.split(',')).filter((cells) => cells[1] === 'player');
+  return players.map((cells) => [cells[2] || '–', cells[3], cells[11]].join(' ')).sort();
+}
+
+/** Compares the terminal's CSV file, and each phone's CSV file and proof, with `rows`. @param {string[]} rows @param {string} screen */
+async function checkFiles(rows, screen) {
+  const words = ['--data-dir', join(night.folder, 'host'), 'standings', '--night', '1', '--csv'];
+  assert.deepEqual(rowsIn(execFileSync(PROGRAM, words, { encoding: 'utf8' })), rows);
+  for (const { tab } of phones) {
+    await stepsOf(tab).shows(`#${screen}-proof`);
+    assert.deepEqual(rowsIn(Buffer.from(await tab.evaluate(savedBy, `${screen}-csv`)).toString()), rows, tab.name);
+    const file = join(night.folder, `${tab.name}.night`);
+    await writeFile(file, Buffer.from(await tab.evaluate(savedBy, `${screen}-proof`)));
+    const { places, unproved_labels: names } = (await ask(join(night.folder, 'elsewhere'), ['verify', file])).shows;
+    const proved = places.map((/** @type {any} */ { place, key, score }) =>
+      [place ?? '–', names[key], score].join(' '),
+    );
+    assert.deepEqual(proved.sort(), rows, tab.name);
+  }
+}
+
+/** Opens the last night's results from the menu, if that is offered. It runs in the page. */
+function openResults() {
+  const entries = [...document.querySelectorAll('#menu-sheet[open] button')];
+  const entry = entries.find((button) => button.textContent.includes('Results of night 1'));
+  if (!document.querySelector('dialog[open]')) document.getElementById('menu')?.click();
+  /** @type {HTMLElement | undefined} */ (entry)?.click();
+  return document.getElementById('previous-proof') !== null;
 }
 
 const tabs = () => [...phones.map(({ tab }) => tab), tv];
@@ -410,11 +461,22 @@ test('three engines and a TV play a tournament through absences and a restart of
       ? `a roll that decides nothing, with a tap after 2 s and reduced motion: ${seconds} s, the mean of ${idleRollsMs.length}`
       : 'the dice gave no undisturbed roll that decided nothing',
   );
-  t.diagnostic(`on all pages (place, name, score): ${(await checkClosing()).join('; ')}`);
+  const rows = await checkClosing();
+  t.diagnostic(`on all pages (place, name, score): ${rows.join('; ')}`);
   await stepsOf(tv).shows('#closing[data-rolls]');
   const rolls = await tv.evaluate(() => document.getElementById('closing')?.dataset.rolls);
   for (const { tab, way, taps } of phones)
     t.diagnostic(`taps of ${tab.name} (${way}) in ${rolls} rolls: ${taps.stake} for stakes, ${taps.roll} on Roll`);
+
+  await checkFiles(rows, 'closing');
+  await night.command('game', 'forget', rows[0]?.split(' ')[1] ?? '');
+  assert.deepEqual(await checkClosing(), rows);
+  await checkFiles(rows, 'closing');
+  night.type('again');
+  await stepsOf(tv).shows('body.tv-lobby');
+  for (const { tab } of phones) await stepsOf(tab).until(openResults);
+  await checkFiles(rows, 'previous');
+  t.diagnostic('both CSV files and each engine’s proof agree, also after `forget` and a rematch');
   for (const tab of tabs()) {
     const errors = (await tab.errors()).filter((error) => !LOST_LINK.test(error));
     assert.deepEqual({ [tab.name]: errors }, { [tab.name]: [] });
