@@ -36,6 +36,11 @@ emptyHeader(sound);
 const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 const screenOn = later(() => import('./night/screen-on.js')).then(({ ScreenOn }) => new ScreenOn());
+// A button that is tapped before its part has loaded is tapped again afterwards.
+/** @type {HTMLElement | null} */
+let tapped = null;
+for (const id of ['menu', 'chat', 'standings', 'verified', 'history'])
+  byId(id).addEventListener('click', () => (tapped = byId(id)));
 
 const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
 useRulesOf(node);
@@ -109,11 +114,7 @@ void Promise.all([game.visit(table), screen.shown]).then(() => {
   if (message) game.tell(message);
 });
 
-// The first bet needs nothing below. A button that is tapped before its part has loaded is tapped again afterwards.
-/** @type {HTMLElement | null} */
-let tapped = null;
-for (const id of ['menu', 'chat', 'standings', 'verified', 'history'])
-  byId(id).addEventListener('click', () => (tapped = byId(id)));
+// The first bet needs nothing below.
 void loadStyles(new URL('social/social.css', import.meta.url), true);
 const [{ Chat }, { Lobby }, { Menu }, { Nights }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] =
   await Promise.all([
