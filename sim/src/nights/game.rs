@@ -381,7 +381,7 @@ impl Game {
         }
         let span = millis(&mut self.rng, 5_000);
         self.stop_host(span);
-        self.facts.is_restored = true;
+        (self.facts.is_restored, self.facts.is_end_unsigned) = (true, true);
         match chain {
             ChainCopy::Current => {
                 let current = &self.network.machines[HOST].storage;

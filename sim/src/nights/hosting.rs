@@ -189,7 +189,10 @@ impl Game {
                 self.host.as_mut()?.inputs.push_back(input);
                 return None;
             }
-            Order::Pause(paused) => manage(TableAction::Pause { paused }),
+            Order::Pause(paused) => {
+                self.facts.has_resumed |= !paused;
+                manage(TableAction::Pause { paused })
+            }
             Order::Start => Command::Start,
             Order::Goal => Command::SetGoal(Some(5)),
             Order::Rebuys => Command::SetRebuys(Some(1)),
@@ -250,6 +253,7 @@ impl Game {
         self.count_if(is_late, "rolls scored after the next night began");
         if is_tonight {
             self.facts.scored_until = truth.next_roll;
+            self.facts.is_end_unsigned &= !truth.is_final() || self.has_next_night();
         }
         let forgery = match &mut self.liar {
             Some(liar) if is_tonight && truth.has_started() => liar.forge(&self.network, &truth),

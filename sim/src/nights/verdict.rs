@@ -50,6 +50,10 @@ pub(super) struct Facts {
     pub(super) forgotten: BTreeSet<PeerId>,
     pub(super) has_restarted: bool,
     pub(super) is_restored: bool,
+    /// Whether the machine has signed no end since a restore, before another night began.
+    pub(super) is_end_unsigned: bool,
+    /// Whether the host has ended a pause, which waives a rest.
+    pub(super) has_resumed: bool,
     pub(super) has_undone_rolls: bool,
     /// Whether a restore has left the director without tonight's state.
     pub(super) has_lost_state: bool,
@@ -160,7 +164,8 @@ impl Game {
         // A host who ends the night wants the rest to be played.
         let is_ending = table.is_last_hand() || table.is_closing() || tournament.is_over();
         let is_blocked = self.host.as_ref().is_some_and(|host| host.is_blocked(now));
-        let is_deserted = 2 * offline > entrants && !is_ending && !is_blocked;
+        let is_deserted =
+            2 * offline > entrants && !is_ending && !is_blocked && !self.facts.has_resumed;
         self.facts.linked_at.extend(linked.into_iter().map(|key| (key, now)));
         self.facts.come_out = is_open.then_some(round);
         self.facts.deserted_at = is_deserted.then(|| self.facts.deserted_at.unwrap_or(now));
@@ -174,7 +179,7 @@ impl Game {
 
     /// Describes what a guest has yet to show, now that the table has closed.
     pub(super) fn missing_verdict(&mut self) -> Option<Violation> {
-        let (night, _) = self.facts.night?;
+        let (night, _) = self.facts.night.filter(|_| !self.is_abandoned())?;
         for guest in self.people.iter_mut().filter_map(|person| person.guest.as_mut()) {
             guest.nights.handle(self.network.now, GuestInput::Export(night));
         }
@@ -188,13 +193,17 @@ impl Game {
         self.followers().find_map(|person| {
             let (report, held) = (self.report_of(person), self.record_at(person.machine));
             let has_latest = lie == Some(LieKind::HiddenRolls)
-                || held.is_some_and(|held| held.revision == truth.revision);
+                || held.is_some_and(|held| {
+                    // Once the next night has begun, a guest asks only for the end.
+                    held.revision == truth.revision || held.is_final() && self.has_next_night()
+                });
             let is_complete = report.is_some_and(|report| match lie {
                 Some(LieKind::HiddenRolls) => report.check.rolls + 1 == truth.next_roll,
                 Some(_) | None => report.check.is_final,
             });
             let check = report.map(|report| &report.check);
-            let lacks_receipts = person.guest.as_ref()?.nights.missing_receipts(night) > Some(0);
+            let proof = person.guest.as_ref()?.nights.proof(night, &self.network.genesis, []);
+            let lacks_receipts = matches!(proof, Err(ProofError::MissingRoll(_)));
             if !has_latest || !is_complete || lacks_receipts {
                 let revision = held.map(|held| held.revision);
                 let message =
@@ -209,7 +218,8 @@ impl Game {
 
     /// Compares the host's, the guests' and the exported results with the oracle's.
     pub(super) fn check_results(&mut self) -> Result<(), Violation> {
-        let Some(truth) = self.true_record().filter(|record| record.is_final()).cloned() else {
+        let truth = self.true_record().filter(|record| record.is_final() && !self.is_abandoned());
+        let Some(truth) = truth.cloned() else {
             self.count(super::LOST);
             return Ok(());
         };
@@ -230,7 +240,9 @@ impl Game {
             }
             let is_doubt = |claim: &&Claim| {
                 matches!(claim, Claim::OtherRolls | Claim::UnsignedRolls { .. })
-                    || matches!(claim, Claim::Changed { .. }) && !self.facts.is_restored
+                    || matches!(claim, Claim::Changed { .. })
+                        && !self.facts.is_restored
+                        && self.chosen_come_outs.len() == 1
             };
             if let Some(claim) = check.claims.iter().find(is_doubt).filter(|_| self.lie().is_none())
             {
@@ -251,6 +263,12 @@ impl Game {
         })?;
         self.count_results(&truth, &night, &results);
         Ok(())
+    }
+
+    /// Whether a restored host has left the night unfinished. Its machine takes back records only of
+    /// the latest night.
+    fn is_abandoned(&self) -> bool {
+        self.facts.is_end_unsigned && self.has_next_night()
     }
 
     /// Lists the guests who have seen the night. One can arrive after the next has begun.
