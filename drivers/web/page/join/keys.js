@@ -12,7 +12,6 @@
  * @module
  */
 
-import { KeySession } from '../node/key-session.js';
 import { Refused } from '../node/node.js';
 import { isSandbox } from '../node/routes.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
@@ -35,7 +34,7 @@ const MAX_SEEN = 32;
 let consent = null;
 /** The keeper, for browsers without storage. */
 let keeper = '';
-/** The session with the host, if no node serves the page. @type {KeySession | null} */
+/** The session with the host, if no node serves the page. @type {{node: PageNode, host: string} | null} */
 let session = null;
 
 const random = () =>
@@ -48,12 +47,11 @@ const random = () =>
  * @param {string | null | undefined} host From a ticket or a proof. Without one, the choice stays.
  */
 export function chooseHost(node, host) {
-  if (node.isStandalone && host && host !== session?.host)
-    session = new KeySession(node.condition.network, host, () => node.endpointsOf(host));
+  if (node.isStandalone && host) session = { node, host };
 }
 
 /** @param {object} body @param {string} [token] */
-const ask = (body, token) => (session ? session.request(body) : post('keys', body, token));
+const ask = (body, token) => (session ? session.node.askHost(session.host, body) : post('keys', body, token));
 
 /** The keepers, each as the player's key and the host's. */
 const keepers = () => [ofGame.get('keepers'), keeper].join(' ').split(' ').filter(Boolean);

@@ -8,8 +8,8 @@
  */
 
 import { joinText } from '../text/join.js';
+import { later } from '../ui/later.js';
 import { Core, Refused, encode, load, random, unhex } from './core.js';
-import { KeySession } from './key-session.js';
 import { Links } from './links.js';
 import { ROOT, findServer, isServerUp } from './origin.js';
 import { OF_NETWORK, Profile } from './profile.js';
@@ -79,7 +79,7 @@ export class PageNode extends EventTarget {
   #waiting = new Map();
   /** Until something happens again. @type {Condition | null} */ #condition = null;
   /** @type {BroadcastChannel | null} */ #tabs = null;
-  /** @type {KeySession | null} */ #hostSession = null;
+  /** @type {import('./key-session.js').KeySession | null} */ #hostSession = null;
 
   /**
    * Use {@link PageNode.open}.
@@ -499,7 +499,12 @@ export class PageNode extends EventTarget {
    */
   diceWait(host) {
     const request = { type: 'dice_wait' };
-    if (!this.isStandalone) return post('keys', request, this.accessToken);
+    return this.isStandalone ? this.askHost(host, request) : post('keys', request, this.accessToken);
+  }
+
+  /** Sends a request to the host's node, from a gateway or static host. @param {string} host @param {object} request */
+  async askHost(host, request) {
+    const { KeySession } = await later(() => import('./key-session.js'));
     if (this.#hostSession?.host !== host)
       this.#hostSession = new KeySession(this.condition.network, host, () => this.endpointsOf(host));
     return this.#hostSession.request(request);
