@@ -273,8 +273,14 @@ impl Worker {
     }
 
     async fn step(&mut self) -> Result<bool, RequestError> {
-        let games = self.games().await?;
+        // A host's last record arrives just before its link closes, and a light node then gets no proof.
+        let status = self.handle.status();
+        let is_cut_off = status.light && status.peers.is_empty();
+        let games = if is_cut_off { Vec::new() } else { self.games().await.unwrap_or_default() };
         if games.is_empty() {
+            if self.stored.is_some() {
+                self.store().await?;
+            }
             return Ok(false);
         }
         self.guests.retain(|host, _| games.iter().any(|game| game.night.id.host == *host));

@@ -329,5 +329,6 @@ async fn line_mode_plays_a_tournament_and_returns_to_a_freed_seat() {
     host.types("again").await;
     host.prints("night 3 waits in the lobby").await;
     let shown = host.runs(&["game", "show"]).await;
-    assert!(shown.contains("maya 1 (holder)") && !shown.contains("asks for a rematch"), "{shown}");
+    // She has played against nobody.
+    assert!(!shown.contains("(holder)") && !shown.contains("asks for a rematch"), "{shown}");
 }

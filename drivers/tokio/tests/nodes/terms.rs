@@ -431,7 +431,7 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     assert_eq!((second.night, second.table, second.tonight.bank_net), (2, 1, 0));
     let row = second.overall.players.iter().find(|row| row.player.called == "ben").unwrap();
     assert_eq!(i128::from(row.chips), 500 + row.net, "every bet was decided and counted");
-    let first = format!(",ben,{},500,{},0,{}", row.player.peer, row.chips, row.net);
+    let first = format!(",ben,{},0,500,{},0,{},0,,", row.player.peer, row.chips, row.net);
     drop(ben);
 
     // The API can start a night, too.
