@@ -2,6 +2,7 @@
 
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use bitcraps_protocol::identity::PeerId;
 pub use bitcraps_protocol::night::{
@@ -95,10 +96,11 @@ impl StandingsView {
                 is_banned: row.is_banned,
                 is_hidden: row.is_hidden,
             };
-            let own = (ranked.rank, &ranked.player.peer);
-            let index =
-                self.players.partition_point(|other| (other.rank, &other.player.peer) < own);
-            self.players.insert(index, ranked);
+            // Equal ranks keep the chain's order.
+            let own = (ranked.rank, Reverse(ranked.net), &ranked.player.peer);
+            let is_before =
+                |other: &RankView| (other.rank, Reverse(other.net), &other.player.peer) < own;
+            self.players.insert(self.players.partition_point(is_before), ranked);
         }
     }
 }
