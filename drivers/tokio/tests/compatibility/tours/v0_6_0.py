@@ -191,8 +191,10 @@ class Tour(BaseTour):
         seen = lambda: night["eve"].get(f"/v1/games/{night.game()['host']['peer']}")
         terms = {"lobby": True, "equal_chips": level, "breaks_off": True}
         until(lambda: terms.items() <= (seen()["plan"] or {}).items(), "the plan at a guest")
-        row = until(lambda: next((row for row in seen()["tonight"]["players"] if row["received"]), None), "a gift")
-        self.facts["received"] = f"{row['received']} by {row['player']['peer'][:2]}"
+        # The receiver has not come yet, and so has no row.
+        state = lambda: json.loads(Path(night.at("anna/nights")).read_text().partition("\n")[2])
+        key, chips = until(lambda: state()["tonight"]["results"].get("received"), "a gift").popitem()
+        self.facts["received"] = f"{chips} by {key[:2]}"
         for call in "bet pass 5", "sit", "transfer bert 99999":
             self.cause(*call.split(), data="ahead/eve")
         self.interface["start"] = without(
