@@ -148,7 +148,6 @@ async fn only_the_host_lets_one_guest_of_three_play_on() {
         guest.runs(&["sit", "1"]).await;
     }
     host.runs(&["game", "start"]).await;
-    // Freeing a seat before the first roll would leave two entrants, of whom one is present.
     for guest in [&ben, &cleo] {
         guest.catches_up_with(&host).await;
         guest.runs(&["bet", "pass", "10"]).await;

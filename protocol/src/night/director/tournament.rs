@@ -65,7 +65,12 @@ pub(super) fn needs_rest(tournament: &Tournament, scene: &Scene, table: &Table) 
 
 /// Whether over half of the people who compete are offline.
 pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
-    let entered = tournament.scores.keys().filter(|key| !scene.bots.contains(*key));
+    // A listed player whose seat was freed before the first roll has no score yet.
+    let listed = scene
+        .members
+        .keys()
+        .filter(|key| tournament.has_entry_list && !tournament.is_excluded(key));
+    let entered = tournament.scores.keys().chain(listed).filter(|key| !scene.bots.contains(*key));
     // Somebody who has left before the start does not compete.
     let seated = people(scene, table)
         .filter(|key| !(scene.offline.contains(*key) && tournament.is_excluded(key)));

@@ -44,6 +44,16 @@ fn seat_of_an_offline_player_is_freed_only_in_a_tournament_and_between_rolls() {
 }
 
 #[test]
+fn players_who_drop_out_one_by_one_before_the_first_roll_make_the_table_rest() {
+    let mut night = Night::tournament();
+    night.table().seats.remove(&id("bot"));
+    night.scene.members.remove(&id("bot"));
+    assert_eq!(night.lose_links(&["anna"]), [Action::Unseat(id("anna"))]);
+    night.table().seats.remove(&id("anna"));
+    assert_eq!(night.lose_links(&["anna", "ben"]), [Action::Pause]);
+}
+
+#[test]
 fn stake_of_an_offline_player_has_its_roll_and_is_waited_for_only_once() {
     let mut night = Night::tournament();
     night.seat("anna").has_line = true;
