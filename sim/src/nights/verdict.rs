@@ -268,7 +268,10 @@ impl Game {
     /// Whether a restored host has left the night unfinished. Its machine takes back records only of
     /// the latest night.
     fn is_abandoned(&self) -> bool {
-        self.facts.is_end_unsigned && self.has_next_night()
+        let mut held = self.people.iter().filter_map(|person| self.record_at(person.machine));
+        let revision = self.true_record().map(|record| record.revision);
+        let is_behind = self.facts.is_restored && held.any(|own| Some(own.revision) > revision);
+        (self.facts.is_end_unsigned || is_behind) && self.has_next_night()
     }
 
     /// Lists the guests who have seen the night. One can arrive after the next has begun.
