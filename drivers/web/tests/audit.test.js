@@ -173,6 +173,7 @@ test('a latecomer who arrives during the fourth come-out’s point has a limit o
     const { point } = await night.command('table', 'show', '1');
     if (point && (await playedAt(night)) === 3) {
       const maya = await arrive(browser, 'about:blank', SIZES.small);
+      await night.command('invite', '--group', '--no-approve');
       await joinAs(maya, night.link, 'Maya');
       await maya.locator('#standings[data-check="checked"]').waitFor();
       return maya.locator('#purse[data-limit="460"]', { hasText: '460 score' }).waitFor();

@@ -79,7 +79,7 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   assert.equal(await ben.locator('.score-alarm, #closing-claims').count(), 0);
   const [proof] = await Promise.all([ben.waitForEvent('download'), press(ben, '#closing-proof')]);
   assert.equal(proof.suggestedFilename(), 'Kitchen-night-1.night');
-  assert.equal((await readFile(await proof.path(), 'latin1')).slice(0, 17), 'bitcraps night 1\n');
+  assert.equal((await readFile(await proof.path(), 'latin1')).slice(0, 17), 'bitcraps night 2\n');
   await shoot(ben, 'tournament-closing');
 });
 

@@ -8,7 +8,6 @@
  */
 
 import { joinText } from '../text/join.js';
-import { later } from '../ui/later.js';
 import { Core, Refused, encode, load, random, unhex } from './core.js';
 import { Links } from './links.js';
 import { ROOT, findServer, isServerUp } from './origin.js';
@@ -504,6 +503,8 @@ export class PageNode extends EventTarget {
 
   /** Sends a request to the host's node, from a gateway or static host. @param {string} host @param {object} request */
   async askHost(host, request) {
+    // The loader needs a document, which the rest of this module does not.
+    const { later } = await import('../ui/later.js');
     const { KeySession } = await later(() => import('./key-session.js'));
     if (this.#hostSession?.host !== host)
       this.#hostSession = new KeySession(this.condition.network, host, () => this.endpointsOf(host));
