@@ -38,6 +38,12 @@ const linesOf = (text) => text.replaceAll('"', '').trim().split(/\r?\n/);
 /** @param {Page} page @param {string} selector */
 const savedCsv = async (page, selector) => linesOf(await readFile(await saved(page, selector), 'utf8'));
 
+/** Reloads, and waits until the header's buttons work. @param {Page} page */
+async function reload(page) {
+  await page.reload();
+  await page.locator('#play[data-round], #closing').first().waitFor({ state: 'attached' });
+}
+
 /** Closes the topmost sheets. @param {Page} page @param {string[]} ids */
 async function close(page, ...ids) {
   for (const id of ids) await page.locator(`#${id} .sheet-close`).click();
@@ -129,7 +135,7 @@ test('the rolls, their proofs, the chat and payments by name outlast the table',
     await maya.locator('#field-amount').fill(amount);
     await maya.keyboard.press('Enter');
     await shows(maya, '#pay-sheet', `Sent ${amount} chips to Ben.`);
-    await maya.reload();
+    await reload(maya);
     await rollsOf(maya);
   }
   // This page has not seen the first roll.
@@ -152,7 +158,7 @@ test('the rolls, their proofs, the chat and payments by name outlast the table',
   await night.stop();
   await night.run(true);
   await atTable(maya);
-  await maya.reload();
+  await reload(maya);
   await choose(maya, 'Results of night 1');
   assert.deepEqual(await placesIn(maya, '#previous-sheet'), places);
   assert.deepEqual(await savedCsv(maya, '#previous-csv'), csv);
@@ -187,7 +193,7 @@ test('a tournament’s places, rolls and proof outlast a rematch, a reload and a
   await press(cleo, '#closing-again');
   await ben.waitForURL(/table=2/);
   await checkResults();
-  await ben.reload();
+  await reload(ben);
   await checkResults();
 
   // Nobody has played in the second night, so the third does not displace the first.
@@ -197,7 +203,7 @@ test('a tournament’s places, rolls and proof outlast a rematch, a reload and a
   await night.run(true);
   await ben.waitForURL(/table=3/);
   await checkResults();
-  await ben.reload();
+  await reload(ben);
   await checkResults();
 });
 
@@ -220,7 +226,7 @@ test('a page that was closed before the end gets the tournament’s places and p
 
   await dev.goto(address);
   await shows(dev, '#closing[data-kind="missed"] .score-check', 'Final scores checked');
-  await dev.reload();
+  await reload(dev);
   await choose(dev, 'Results of night 1');
   await saved(dev, '#previous-proof[data-ready]');
   assert.deepEqual(await placesIn(dev, '#previous-sheet'), places);
@@ -241,7 +247,7 @@ test('a request for a rematch is not confirmed while the host is down', async (t
   // A restart after the close begins the next night.
   await night.run(true);
   await ben.waitForURL(/table=2/);
-  await ben.reload();
+  await reload(ben);
   await choose(ben, 'Results of night 1');
   await saved(ben, '#previous-proof[data-ready]');
 });
