@@ -19,12 +19,18 @@ const stateOf = ({ seat }) =>
 /** @param {Game} game @param {import('./rebuy.js').Rebuy} rebuy */
 export function announceIncome(game, rebuy) {
   let before = { state: stateOf(game), balance: game.seat?.balance ?? 0 };
+  // The request can end before the balance shows its chips.
+  let awaitsRebuy = false;
+  rebuy.addEventListener('change', () => (awaitsRebuy ||= rebuy.isPending));
   game.addEventListener('change', async () => {
     const now = { state: stateOf(game), balance: game.seat?.balance ?? 0 };
     const amount = now.state === before.state ? now.balance - before.balance : 0;
     before = now;
+    if (amount <= 0) return;
     // A re-buy has its own message, and a tournament a score in place of chips.
-    if (amount <= 0 || rebuy.isPending || game.night.tournament) return;
+    const isSilent = awaitsRebuy || game.night.tournament;
+    awaitsRebuy = false;
+    if (isSilent) return;
     // The balance may be from a later block than the table.
     await game.refresh();
     if (stateOf(game) === now.state) game.tell(say(RECEIVED, { n: chips(amount) }));
