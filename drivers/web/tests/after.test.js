@@ -105,7 +105,7 @@ test('the rolls, their proofs, the chat and payments by name outlast the table',
   await maya.keyboard.press('Enter');
   await shows(maya, '.chat-lines', 'Good luck');
   await close(maya, 'chat-sheet');
-  await place(maya, 'field');
+  await place(maya, (await night.command('table', 'show', '1')).point ? 'field' : 'pass');
   await roll(maya);
   const ben = await visit(browser, night.link, PHONE, 'Ben');
   // The house plays out whatever is up.

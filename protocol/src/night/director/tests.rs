@@ -418,7 +418,8 @@ fn state_stored_by_0_5_0_stays_readable() {
     let with_key =
         |json: String, name| json.replace(&format!("\"{name}\""), &format!("\"{}\"", id(name)));
     let json = ["anna", "ben", "cleo", "bot"].into_iter().fold(GOLDEN.into(), with_key);
-    // That release kept no record of an ordinary night.
+    // That release had no records, colours or first stakes.
+    night.director.tonight.first_stakes = FirstStakes::default();
     night.director.tonight.recording = None;
     night.director.tonight.colours.clear();
     assert_eq!(serde_json::from_str::<Director>(&json).unwrap(), night.director);

@@ -191,13 +191,13 @@ fn message_encodings_are_unchanged() {
     let golden: [(_, &[&[u8]]); 3] = [
         (
             NightMessage::Ask { night, held: Some(held), wants_list: true },
-            &[&[0x7e, 3, 69, 0], &id, &[1], &held.0, &[1]],
+            &[&[0x7e, 6, 69, 0], &id, &[1], &held.0, &[1]],
         ),
         (
             NightMessage::Answer { night, held: None, dossier: None, nights },
-            &[&[0x7e, 3, 41, 1], &id, &[0, 0, 1, 2, 1, 2]],
+            &[&[0x7e, 6, 41, 1], &id, &[0, 0, 1, 2, 1, 2]],
         ),
-        (update(golden_dossier()), &[&[0x7e, 3, 0xc6, 2, 2], &dossier]),
+        (update(golden_dossier()), &[&[0x7e, 6, 0xc6, 2, 2], &dossier]),
     ];
     for (message, parts) in golden {
         let extension = Extension::Night(message);
