@@ -37,7 +37,7 @@ impl Default for Scores {
 impl Scores {
     /// Takes over what an earlier visit has stored. The node verifies the records.
     pub(crate) fn restore(records: &[u8], rolls: &[u8]) -> Self {
-        let guest = NightGuest::new(GuestSetup { is_light: true, keeps_receipts: true, rolls });
+        let guest = NightGuest::new(GuestSetup { keeps_receipts: true, rolls });
         let stored = decode(records, STORED_BYTES).unwrap_or_default();
         Self { guest, wanted: Vec::new(), stored, height: None }
     }

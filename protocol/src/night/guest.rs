@@ -32,12 +32,12 @@ const MAX_RETRY: Duration = Duration::from_secs(30);
 /// The interval between requests for the end of an earlier night, and their number.
 const EARLIER_INTERVAL: Duration = Duration::from_secs(10);
 const EARLIER_REQUESTS: u8 = 30;
+/// Their number if the guest has an end, which a restore may have undone in its absence.
+const END_REQUESTS: u8 = 3;
 
 /// The options of a [`NightGuest`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GuestSetup<'a> {
-    /// Whether the node is light, and so fetches no earlier nights by itself.
-    pub is_light: bool,
     /// Whether receipts are kept for a [proof](NightGuest::proof).
     pub keeps_receipts: bool,
     /// The bytes of the last [`GuestStep::StoreRolls`]. Damaged ones are ignored.
@@ -99,7 +99,6 @@ pub enum GuestStep {
 /// The checks of one game's latest nights.
 #[derive(Clone, Debug, Default)]
 pub struct NightGuest {
-    is_light: bool,
     keeps_receipts: bool,
     nights: BTreeMap<NightId, Followed>,
     latest: Option<ChainNight>,
@@ -135,9 +134,9 @@ struct Followed {
 
 impl NightGuest {
     /// Returns a machine that knows no night yet.
-    pub fn new(GuestSetup { is_light, keeps_receipts, rolls }: GuestSetup<'_>) -> Self {
+    pub fn new(GuestSetup { keeps_receipts, rolls }: GuestSetup<'_>) -> Self {
         let stored = decode(rolls, STORED_BYTES).unwrap_or_default();
-        Self { is_light, keeps_receipts, stored, ..Self::default() }
+        Self { keeps_receipts, stored, ..Self::default() }
     }
 
     /// Returns the machine of a core with these deliberate flaws.
@@ -283,11 +282,11 @@ impl NightGuest {
     /// The node follows one night of a game, and asks its peers whenever that changes.
     fn follow(&mut self, now: Time) {
         let Some(latest) = self.latest else { return };
-        if self.is_light && now >= self.earlier_due_at {
+        if now >= self.earlier_due_at {
             self.earlier_due_at = now + EARLIER_INTERVAL;
             for (id, night) in self.nights.iter_mut().filter(|(id, _)| **id != latest.id) {
                 let has_end = night.dossier.as_ref().is_some_and(|own| own.latest().is_complete());
-                if !has_end && night.requests < EARLIER_REQUESTS {
+                if night.requests < if has_end { END_REQUESTS } else { EARLIER_REQUESTS } {
                     night.requests += 1;
                     self.steps.push_back(GuestStep::Follow(*id));
                 }

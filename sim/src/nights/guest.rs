@@ -76,8 +76,7 @@ struct Pending {
 
 impl Guest {
     pub(super) fn new(network: &Network, machine: usize, rng: Rng, flaws: Flaws) -> Self {
-        let (is_light, rolls) =
-            (network.machines[machine].is_light, &network.machines[machine].storage.rolls);
+        let rolls = &network.machines[machine].storage.rolls;
         let mut reading = rng.fork("reading");
         let is_slow = one_in(&mut reading, 12);
         Self {
@@ -86,8 +85,7 @@ impl Guest {
             } else {
                 Duration::ZERO
             },
-            nights: NightGuest::new(GuestSetup { is_light, keeps_receipts: true, rolls })
-                .with_flaws(flaws),
+            nights: NightGuest::new(GuestSetup { keeps_receipts: true, rolls }).with_flaws(flaws),
             reports: BTreeMap::new(),
             machine,
             view: View::default(),

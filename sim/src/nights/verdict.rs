@@ -193,10 +193,7 @@ impl Game {
         self.followers().find_map(|person| {
             let (report, held) = (self.report_of(person), self.record_at(person.machine));
             let has_latest = lie == Some(LieKind::HiddenRolls)
-                || held.is_some_and(|held| {
-                    // Once the next night has begun, a guest asks only for the end.
-                    held.revision == truth.revision || held.is_final() && self.has_next_night()
-                });
+                || held.is_some_and(|held| held.revision == truth.revision);
             let is_complete = report.is_some_and(|report| match lie {
                 Some(LieKind::HiddenRolls) => report.check.rolls + 1 == truth.next_roll,
                 Some(_) | None => report.check.is_final,

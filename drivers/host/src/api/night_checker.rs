@@ -20,7 +20,7 @@ use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{
-    ChainNight, Dossier, GuestInput, GuestSetup, GuestStep, NightGuest, NightId, Report,
+    ChainNight, Dossier, GuestInput, GuestStep, NightGuest, NightId, Report,
 };
 use bitcraps_protocol::node::{LightNode, Node};
 use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
@@ -324,11 +324,9 @@ impl Worker {
     /// Brings the verdicts on one game up to date.
     async fn check(&mut self, Latest { night, round }: Latest, dossiers: &[Dossier]) {
         let now = |worker: &Self| Time::ZERO + worker.started_at.elapsed();
-        let is_light = self.handle.status().light;
         let known = self.guests.remove(&night.id.host);
         let is_new = known.is_none();
-        let mut guest = known
-            .unwrap_or_else(|| NightGuest::new(GuestSetup { is_light, ..GuestSetup::default() }));
+        let mut guest = known.unwrap_or_default();
         guest.handle(now(self), GuestInput::Nights(&[night]));
         if let Some(round) = round {
             guest.handle(now(self), GuestInput::Round(night.table, round));

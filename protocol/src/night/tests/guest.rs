@@ -9,7 +9,7 @@ use crate::time::Time;
 impl Played {
     /// Returns a guest that knows the closed night and its record.
     fn guest(&self, record: Record, rolls: &[u8]) -> NightGuest {
-        let mut guest = NightGuest::new(GuestSetup { is_light: true, keeps_receipts: true, rolls });
+        let mut guest = NightGuest::new(GuestSetup { keeps_receipts: true, rolls });
         let night = ChainNight { id: self.record.night, table: TABLE, is_open: false };
         guest.handle(Time::ZERO, GuestInput::Nights(&[night]));
         guest.handle(Time::ZERO, GuestInput::Records(&self.sign(record, 0)));
@@ -66,4 +66,19 @@ fn record_of_another_night_is_an_alarm_and_one_of_another_table_is_ignored() {
     let table = crate::chain::TableId(2);
     let mut guest = played.guest(Record { table, ..played.record.clone() }, &[]);
     assert_eq!((played.serve(&mut guest, 4), guest.view(night)), (vec![], None));
+}
+
+#[test]
+fn earlier_night_is_requested_a_few_times_although_it_has_an_end() {
+    let played = Played::new();
+    let (earlier, mut guest) = (played.record.night, played.guest(played.record.clone(), &[]));
+    played.serve(&mut guest, 4);
+    let id = NightId { started: earlier.started.plus_millis(1), ..earlier };
+    let table = crate::chain::TableId(2);
+    guest.handle(Time::ZERO, GuestInput::Nights(&[ChainNight { id, table, is_open: true }]));
+    for seconds in 1..100 {
+        guest.handle(Time::ZERO + core::time::Duration::from_secs(seconds), GuestInput::Block);
+    }
+    let steps = core::iter::from_fn(|| guest.poll());
+    assert_eq!(steps.filter(|step| *step == GuestStep::Follow(earlier)).count(), 3);
 }
