@@ -164,7 +164,8 @@ impl Plan {
         let mut plan = Self {
             validators,
             guests: guests.collect(),
-            come_outs: pick(rng, &[1, 2, 2, 3]),
+            // Only a long tournament brings a score below the table's limits.
+            come_outs: if one_in(rng, 16) { 10 } else { pick(rng, &[1, 2, 2, 3]) },
             buy_in: pick(rng, &[100, 500, 1_000]),
             nights: Vec::new(),
         };

@@ -8,6 +8,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::recording::{Recording, author, may_rule};
+use super::tournament::entrants;
 use super::{Director, Lobby, Scene, Table, Tonight};
 use crate::chain::TableId;
 use crate::identity::PeerId;
@@ -212,7 +213,7 @@ impl Director {
         let is_banned = |key: &PeerId| {
             table.removed.contains(key) && !unseating.contains(key) || bans.contains(key)
         };
-        tournament.banned = tournament.scores.keys().copied().filter(is_banned).collect();
+        tournament.banned = entrants(tournament, scene).copied().filter(is_banned).collect();
     }
 
     /// Takes over the tournament of the latest night from `lost`, which has closed too.

@@ -65,20 +65,24 @@ pub(super) fn needs_rest(tournament: &Tournament, scene: &Scene, table: &Table) 
 
 /// Whether over half of the people who compete are offline.
 pub(super) fn is_majority_offline(tournament: &Tournament, scene: &Scene, table: &Table) -> bool {
-    // A listed player whose seat was freed before the first roll has no score yet.
-    let listed = scene
-        .members
-        .keys()
-        .filter(|key| tournament.has_entry_list && !tournament.is_excluded(key));
-    let entered = tournament.scores.keys().chain(listed).filter(|key| !scene.bots.contains(*key));
+    let entered = entrants(tournament, scene).filter(|key| !scene.bots.contains(*key));
     // Somebody who has left before the start does not compete.
     let seated = people(scene, table)
         .filter(|key| !(scene.offline.contains(*key) && tournament.is_excluded(key)));
-    let mut entrants = BTreeSet::from_iter(entered.chain(seated));
+    let mut players = BTreeSet::from_iter(entered.chain(seated));
     // Strangers must not be able to stop the table, or to keep it going.
-    entrants.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
-    let offline = entrants.iter().filter(|key| scene.offline.contains(**key)).count();
-    2 * offline > entrants.len()
+    players.retain(|key| scene.may_compete(key) && !tournament.banned.contains(*key));
+    let offline = players.iter().filter(|key| scene.offline.contains(**key)).count();
+    2 * offline > players.len()
+}
+
+/// Lists the players with a score, and those on the entry list, who may have had no roll yet.
+pub(super) fn entrants<'a>(
+    tournament: &'a Tournament,
+    scene: &'a Scene,
+) -> impl Iterator<Item = &'a PeerId> {
+    let is_listed = |key: &&PeerId| tournament.has_entry_list && !tournament.is_excluded(key);
+    tournament.scores.keys().chain(scene.members.keys().filter(is_listed))
 }
 
 /// Whether people are seated, and none of them is connected.

@@ -54,6 +54,14 @@ fn players_who_drop_out_one_by_one_before_the_first_roll_make_the_table_rest() {
 }
 
 #[test]
+fn ban_before_the_first_roll_is_signed_at_once() {
+    let mut night = Night::tournament();
+    night.seat("anna").has_line = true;
+    assert_eq!(night.send(Input::BanChosen(id("anna"))), NOTHING);
+    assert_eq!(night.director.tournament().unwrap().banned, [id("anna")].into());
+}
+
+#[test]
 fn stake_of_an_offline_player_has_its_roll_and_is_waited_for_only_once() {
     let mut night = Night::tournament();
     night.seat("anna").has_line = true;
