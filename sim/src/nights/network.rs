@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_protocol::chain::{Genesis, ValidatorCard};
-use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::chain::{Genesis, TableId, ValidatorCard};
+use bitcraps_protocol::craps::{Chips, Round};
 use bitcraps_protocol::event::{
     Action, Direction, Endpoint, Event, Label, LinkId, LinkKind, Position, Record, RecordKey,
 };
@@ -16,6 +16,7 @@ use bitcraps_protocol::night::{Dossier, NightId};
 use bitcraps_protocol::node::{
     JournalState, LightEvent, LightNode, LightOutput, LightSetup, Node, Setup,
 };
+use bitcraps_protocol::receipt::Material;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Signatures, Simulation, Verdicts};
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -30,6 +31,8 @@ const START: BlockTime = BlockTime(1_800_000_000_000);
 const WORK_BITS: u8 = 1;
 const HOST_CHIPS: Chips = Chips(10_000_000);
 const STRANGER_CHIPS: Chips = Chips(2_000);
+/// More than a game opens.
+const MAX_TABLES: u32 = 8;
 const SYNC_TIME: Duration = Duration::from_millis(2);
 
 pub(super) struct Network {
@@ -72,6 +75,8 @@ pub(super) struct Storage {
     /// A light node's saved header.
     pub(super) header: Option<Bytes>,
     pub(super) dossiers: Vec<Dossier>,
+    /// A full node's rolls. A driver reads those before the last snapshot from its blocks.
+    pub(super) history: Vec<Material>,
     /// A guest's verified rolls.
     pub(super) rolls: Vec<u8>,
 }
@@ -134,7 +139,8 @@ impl Network {
             let setup = Setup::new(genesis, keypair, proof, seed);
             let setup = Setup { past: storage.journal_state, ..setup };
             let node = Node::simulated(setup, &self.simulation, self.now, storage.journal);
-            let node = node.expect("a node starts from its own journal");
+            let mut node = node.expect("a node starts from its own journal");
+            storage.history.into_iter().for_each(|material| node.recall_roll(material));
             Process::Full(Box::new(node))
         });
         self.deliver(index, Event::WallClock { unix_ms: self.unix_ms() });
@@ -330,6 +336,14 @@ impl Machine {
         if self.process.is_some() {
             storage.dossiers = self.dossiers().into_iter().cloned().collect();
             storage.journal.truncate(self.durable);
+        }
+        if let Some(Process::Full(node)) = &self.process {
+            let rolls_at = |table| {
+                (1..).map_while(move |round| {
+                    node.rolls().material(TableId(table), Round(round)).ok()
+                })
+            };
+            storage.history = (1..=MAX_TABLES).flat_map(rolls_at).collect();
         }
         storage
     }

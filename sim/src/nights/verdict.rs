@@ -334,6 +334,8 @@ impl Game {
                 let (signed, computed) = (Some(false_score), Some(*real));
                 Some(*alarms == [Alarm::WrongScore { player: *key, signed, computed }])
             }
+            // Guests fetch the records of an earlier night, but do not pass them on.
+            LieKind::TwoFaces if self.has_next_night() => None,
             LieKind::Terms | LieKind::TwoFaces => has_conflict(ChangeKind::Terms),
             // A guest without the earlier record still sees whose bets do not count.
             LieKind::DroppedEntrant | LieKind::Unlisted => {
