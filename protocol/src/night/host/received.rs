@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::Step;
 use crate::identity::PeerId;
-use crate::night::director::Scene;
+use crate::night::director::{Member, Scene};
 use crate::time::Time;
 
 /// The minimum interval between requests for ledgers.
@@ -50,14 +50,23 @@ pub struct Income {
     has_bet: bool,
 }
 
+/// The figures whose change makes a member's ledger worth reading again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Mark {
+    /// Receiving chips changes it.
+    surplus: i128,
+    /// The table's round, while the member is seated and no bet is known. One may break even.
+    round: Option<u64>,
+}
+
 /// Keeps the members' incomes current.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Incomes {
     started_ms: u64,
-    /// Each member's income, and the surplus before it was read. Receiving chips changes that.
-    known: BTreeMap<PeerId, (i128, Income)>,
-    /// The request under way: its night, whether its table had closed, and the surpluses.
-    reading: Option<(u64, bool, BTreeMap<PeerId, i128>)>,
+    /// Each member's income, and the marks from before it was read.
+    known: BTreeMap<PeerId, (Mark, Income)>,
+    /// The request under way: its night, whether its table had closed, and the marks.
+    reading: Option<(u64, bool, BTreeMap<PeerId, Mark>)>,
     next_read: Time,
     /// Whether the ledgers were read after the close.
     is_final: bool,
@@ -92,7 +101,7 @@ impl Income {
 }
 
 impl Incomes {
-    /// Returns the request that is due: for the members whose surplus has changed or, when the night
+    /// Returns the request that is due: for the members whose mark has changed or, when the night
     /// `is_closing`, for all.
     pub(super) fn request(&mut self, now: Time, scene: &Scene, is_closing: bool) -> Option<Step> {
         if self.started_ms != scene.started_ms {
@@ -102,23 +111,23 @@ impl Incomes {
         self.is_final &= scene.table.is_none();
         self.known.retain(|key, _| scene.members.contains_key(key));
         let is_due = if is_closing { !self.is_final } else { now >= self.next_read };
-        let surpluses = self.wanted(scene, is_closing);
-        if self.reading.is_some() || !is_due || surpluses.is_empty() && !is_closing {
+        let marks = self.wanted(scene, is_closing);
+        if self.reading.is_some() || !is_due || marks.is_empty() && !is_closing {
             return None;
         }
-        let players = surpluses.keys().copied().collect();
+        let players = marks.keys().copied().collect();
         (self.reading, self.next_read) =
-            (Some((scene.started_ms, is_closing, surpluses)), now + READ_INTERVAL);
+            (Some((scene.started_ms, is_closing, marks)), now + READ_INTERVAL);
         Some(Step::ReadLedgers(scene.started_ms, players))
     }
 
     pub(super) fn add(&mut self, scene: &Scene, ledgers: &BTreeMap<PeerId, Vec<Movement>>) {
         let reading = self.reading.take().filter(|(night, ..)| *night == scene.started_ms);
-        let Some((_, is_final, surpluses)) = reading else { return };
+        let Some((_, is_final, marks)) = reading else { return };
         self.is_final = is_final;
-        for (key, surplus) in surpluses {
+        for (key, mark) in marks {
             if let Some(ledger) = ledgers.get(&key) {
-                self.known.insert(key, (surplus, Income::of(scene.host, scene.table_id, ledger)));
+                self.known.insert(key, (mark, Income::of(scene.host, scene.table_id, ledger)));
             }
         }
     }
@@ -143,9 +152,15 @@ impl Incomes {
         !self.wanted(scene, false).is_empty()
     }
 
-    fn wanted(&self, scene: &Scene, is_closing: bool) -> BTreeMap<PeerId, i128> {
+    fn wanted(&self, scene: &Scene, is_closing: bool) -> BTreeMap<PeerId, Mark> {
+        let mark = |key: &PeerId, member: &Member| {
+            let has_bet = member.has_bet || self.known.get(key).is_some_and(|(_, own)| own.has_bet);
+            let table =
+                scene.table.as_ref().filter(|table| !has_bet && table.seats.contains_key(key));
+            Mark { surplus: member.surplus(), round: table.map(|table| table.round) }
+        };
         let members = scene.members.iter().filter(|(key, _)| **key != scene.host);
-        let wanted = members.map(|(key, member)| (*key, member.surplus())).filter(|(key, now)| {
+        let wanted = members.map(|(key, member)| (*key, mark(key, member))).filter(|(key, now)| {
             let has_changed = self.known.get(key).is_none_or(|(before, _)| before != now);
             is_closing || has_changed && scene.table.is_some()
         });
@@ -157,6 +172,7 @@ impl Incomes {
 mod tests {
     use super::MovementKind::{BoughtIn, Decided, Other, Received, Sent};
     use super::*;
+    use crate::night::director::{Seat, Table};
 
     #[test]
     fn transfers_and_gains_elsewhere_count_even_if_they_are_handed_back() {
@@ -175,5 +191,24 @@ mod tests {
             ledger.push(Movement { kind, change });
             assert_eq!(Income::of(host, 1, &ledger).chips, chips, "{kind:?}");
         }
+    }
+
+    #[test]
+    fn ledger_of_a_player_without_a_result_is_read_after_each_roll_until_it_shows_a_bet() {
+        let ben = PeerId([2; 32]);
+        let table = Table { seats: [(ben, Seat::default())].into(), ..Table::default() };
+        let members = [(ben, Member::default())].into();
+        let (mut scene, mut incomes) =
+            (Scene { table: Some(table), members, ..Scene::default() }, Incomes::default());
+        let even = alloc::vec![Movement { kind: Decided(0), change: 0 }];
+        for (round, ledger) in [(1, Vec::new()), (2, even.clone()), (2, even)] {
+            scene.table.as_mut().unwrap().round = round;
+            assert!(incomes.request(incomes.next_read, &scene, false).is_some(), "{round}");
+            incomes.add(&scene, &[(ben, ledger)].into());
+        }
+        scene.table.as_mut().unwrap().round = 3;
+        assert!(!incomes.is_behind(&scene));
+        incomes.complete(&mut scene);
+        assert!(scene.members[&ben].has_bet);
     }
 }
