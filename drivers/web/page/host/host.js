@@ -100,11 +100,11 @@ export class HostTools extends EventTarget {
     ];
   }
 
-  /** A sentence for each player who has received chips from others tonight. */
-  #transfers() {
+  /** A sentence for each player who has received chips from others tonight. @param {string} [except] A key. */
+  #transfers(except) {
     return (hostLink.state?.game?.players ?? []).flatMap(({ peer, called: name }) => {
       const amount = this.game.night.record?.view?.results.received[peer];
-      return amount ? [say(words.received, { name, n: chips(amount) })] : [];
+      return amount && peer !== except ? [say(words.received, { name, n: chips(amount) })] : [];
     });
   }
 
@@ -112,7 +112,8 @@ export class HostTools extends EventTarget {
     const { shortage, invitation } = hostLink.state?.game ?? {};
     const news = [
       ...this.#news(),
-      ...this.#transfers(),
+      // The page's own player has a message already.
+      ...this.#transfers(this.game.node.key.peer),
       ...(shortage ? [`${describe(shortage)} ${words.makeRoom}`] : []),
       ...(invitation && isUsedUp(invitation) ? [describeLink(invitation)] : []),
     ];
