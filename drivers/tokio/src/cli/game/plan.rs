@@ -1,7 +1,7 @@
 //! A night's plan as players see it: breaks, rests, the limit on re-buys, and who needs a seat.
 
+use bitcraps_host::api::GameView;
 use bitcraps_host::api::night::{Hold, HoldKind, NightPlan};
-use bitcraps_host::api::{GameView, PlayerView};
 
 pub(crate) const NO_BREAKS: &str =
     "the host has turned breaks off; ask the host to pause the table";
@@ -52,16 +52,7 @@ pub(crate) fn no_rebuys(game: &GameView) -> &'static str {
 /// Returns whether the member `own` needs a seat to be listed in the lobby or to get equal chips.
 pub(crate) fn needs_seat(game: &GameView, own: &str) -> bool {
     let has_equal_chips = game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
-    // The host repeats its notices only for those who sit.
-    let is_unplayed = game.tonight.players.iter().all(|row| !row.has_bet && row.on_table == 0);
-    let may_be_lobby = game.plan.is_none() && game.paused && is_unplayed;
-    (game.is_in_lobby() || may_be_lobby || has_equal_chips || game.tournament().is_some())
-        && may_play(game, own)
-}
-
-/// Returns whether the night may have terms that this node hears only once its player sits.
-pub(crate) fn may_lack_terms(game: &GameView, seat: &PlayerView) -> bool {
-    game.plan.is_none() && !seat.seated && may_play(game, &seat.player)
+    (game.is_in_lobby() || has_equal_chips || game.tournament().is_some()) && may_play(game, own)
 }
 
 fn may_play(game: &GameView, own: &str) -> bool {

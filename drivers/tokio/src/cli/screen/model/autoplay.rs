@@ -60,12 +60,7 @@ impl Autoplay {
         view: &Game,
         now: Instant,
     ) -> Option<OperationRequest> {
-        let tournament = game.tournament().filter(|it| !it.is_over());
-        // A node that has restarted may hear the terms again only once its player sits.
-        let has_forgotten = game.plan.is_none() && self.situation.is_some() && !view.seat.seated;
-        if tournament.is_none() && !has_forgotten {
-            return None;
-        }
+        let tournament = game.tournament().filter(|it| !it.is_over())?;
         let seat = &view.seat;
         let hosting = seat.hosting.as_ref().filter(|it| !it.closing)?;
         let situation = Situation {
@@ -83,7 +78,7 @@ impl Autoplay {
         }
         let (table, round) = (seat.table, seat.round);
         let step = if !seat.seated || seat.away {
-            if tournament.and_then(|it| it.score(&seat.player.parse().ok()?)).is_some() {
+            if seat.player.parse().is_ok_and(|key| tournament.score(&key).is_some()) {
                 self.wants_seat.get_or_insert(true);
             }
             let may_sit = !hosting.removed.contains(&seat.player) && waited >= SIT_DELAY;

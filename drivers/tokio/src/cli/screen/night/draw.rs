@@ -121,7 +121,6 @@ pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<
         }
         let progress = match screen.position() {
             Some(_) if screen.awaits_scores() => Some("The host is counting the scores.".into()),
-            None if plan::may_lack_terms(game, &table.seat) => Some(text::SIT_FOR_TERMS.into()),
             Some(it) => it
                 .excess()
                 .or_else(|| it.target(game))

@@ -50,12 +50,6 @@ pub(in crate::cli::screen) async fn follow(
             Some(Update { own, game, .. }) = games.next() => {
                 if let Some(now) = &game {
                     announce(session, night.as_ref(), now, &own)?;
-                    if night.is_none()
-                        && let Ok(seat) = client.seat(table, None).await
-                        && plan::may_lack_terms(now, &seat)
-                    {
-                        aside(text::SIT_FOR_TERMS);
-                    }
                     if tables.is_none() && now.tournament().is_some() {
                         tables = Some(table_feed::Feed::start(client.clone(), Some(table)));
                     }

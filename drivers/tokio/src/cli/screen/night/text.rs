@@ -13,8 +13,6 @@ use crate::cli::output::{grouped, signed};
 pub(super) const BANK_ADVICE: &str = "The bank's account gets no place. To compete, open your host \
     link, or run `join LINK` and then `play` with another --data-dir.";
 
-pub(super) const SIT_FOR_TERMS: &str = "Sit down to get tonight's terms, if any.";
-
 /// Describes the place of the account `own`, its gap to the best other player, and its net result:
 /// `3rd, 67 behind; net -12`. A tournament goes by the score, and omits the result. Returns `None`
 /// before a player's first bet.

@@ -150,16 +150,6 @@ fn stake_waits_for_the_scores_at_the_end_of_a_round() {
 }
 
 #[test]
-fn latecomer_without_terms_is_told_to_sit() {
-    let mut night = night(2, [480, 520]);
-    night.plan = None;
-    for (table, is_told) in [(Fixture::new(), true), (Fixture::new().sit(), false)] {
-        let shown = picture(&screen(awaited(&table), night.clone()));
-        assert_eq!(shown.contains("Sit down to get tonight's terms"), is_told, "{shown}");
-    }
-}
-
-#[test]
 fn crapless_table_offers_the_stake_only_on_pass() {
     let (mut view, night) = (awaited(&Fixture::new().sit()), night(2, [480, 520]));
     view.table.rules.crapless = true;
@@ -356,12 +346,8 @@ fn freed_seat_is_taken_again_but_not_after_a_ban_or_leaving() {
     banned.seat.hosting.as_mut().unwrap().removed = vec![ANNA.to_string()];
     let screen = &mut screen(seated.clone(), night(0, [500, 500]));
     let sit = OperationRequest::Sit { table: 1 };
-    assert_eq!(first_step(screen, unseated.clone(), now), Some((1, sit.clone())));
+    assert_eq!(first_step(screen, unseated.clone(), now), Some((1, sit)));
     assert_eq!(screen.notice.text, "Taking your seat again. To leave, press S.");
-    show(screen, game(CLEO, &[], &[], 500));
-    let step = first_step(screen, unseated.clone(), now).map(|(_, step)| step);
-    assert_eq!(step, Some(sit), "the node has restarted, and lost the terms");
-    show(screen, Some(night(0, [500, 500])));
     assert_eq!(first_step(screen, banned, now), None);
     assert_eq!(first_step(screen, seated, now), None);
     press(screen, "S");
