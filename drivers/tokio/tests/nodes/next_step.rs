@@ -6,12 +6,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use bitcraps_host::api::night_records;
+use bitcraps_tokio::data_dir::DataDir;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
 use crate::cli::{BITCRAPS, json, text};
-use crate::cluster::free_place;
+use crate::cluster::{free_place, until};
 use crate::night::Terminal;
 use crate::rescue::{play_night, quit, standings};
 
@@ -141,6 +143,11 @@ async fn new_computer_gets_the_private_game_back_by_typing_what_is_printed() {
     let anna = Terminal::start(desk.temporary.path(), "anna", &["node", "--listen", &address]);
     anna.prints("ready").await;
     anna.catches_up_with(&host).await;
+    until("Anna has the first night's record, which decides its places", async || {
+        let mut nights = night_records::load(&DataDir::new(&anna.home)).ok()?.into_iter();
+        nights.find(|night| night.dossier.latest().number == 1)
+    })
+    .await;
     quit(host).await;
     desk.write_down_phrase().await;
 

@@ -327,6 +327,8 @@ impl World {
             Action::Resume => chain.is_paused = false,
             Action::Close => chain.table = None,
             Action::RequireApproval(is_needed) => chain.link_needs_approval = Some(*is_needed),
+            // The same step may have closed the table.
+            Action::Unseat(_) if chain.table.is_none() => {}
             Action::Unseat(key) => {
                 let player = Player(key.0);
                 chain.table.as_mut().unwrap().stand(player, Moment::default()).unwrap();

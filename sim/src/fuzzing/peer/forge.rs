@@ -195,7 +195,7 @@ impl Repair<'_> {
                 self.sign(signature, is_own, Domain::Transaction, Some(Epoch(0)), &bytes.content())
             }
             // Only a night's host signs its record, and the target `night` plays a hostile one.
-            ("SignedRecord", [record, _]) if record.type_name == "Record" => None,
+            ("SignedRecord", [record, _]) if is_night_record(record) => None,
             ("SignedRecord", [bytes, signature]) => {
                 let epoch = part(bytes, &["", "epoch"]).and_then(|it| it.decode());
                 let author = part(bytes, &["", "author"]);
@@ -374,4 +374,10 @@ fn set(value: &mut Value, path: &[&str], new: &impl Serialize) -> Option<()> {
     let old = part(value, path).filter(|old| !has_edits(old) && old.encode() != encode(new))?;
     *old = Value { name: old.name, is_edited: true, ..Value::of(new)? };
     Some(())
+}
+
+/// A night's record is encoded as a tuple, which has no name.
+fn is_night_record(record: &Value) -> bool {
+    let night = record.parts.first().and_then(|head| head.parts.first());
+    night.is_some_and(|night| night.type_name == "NightId")
 }

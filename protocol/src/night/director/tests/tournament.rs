@@ -57,7 +57,7 @@ fn players_who_drop_out_one_by_one_before_the_first_roll_make_the_table_rest() {
 fn ban_before_the_first_roll_is_signed_at_once() {
     let mut night = Night::tournament();
     night.seat("anna").has_line = true;
-    assert_eq!(night.send(Input::BanChosen(id("anna"))), NOTHING);
+    assert_eq!((night.send(Input::BanChosen(id("anna"))), night.tick()), (vec![], vec![]));
     assert_eq!(night.director.tournament().unwrap().banned, [id("anna")].into());
 }
 
