@@ -220,16 +220,16 @@ test('a roll-off gives everybody a step of their own', () =>
     await inspect(page, 'podium-roll-off-tv');
   }));
 
-test('a host of 0.7.0 gets a podium on its word, without awards or wishes', () => {
+test('a podium that this device has not checked says so, and has no awards', () => {
   const { open, closed } = played([545, 730]);
   return atEnd({ open, closed: { ...closed, report: null } }, {}, async (page) => {
     await page.locator('#closing-title', { hasText: 'Nora wins' }).waitFor();
     assert.deepEqual(await read(page, '#closing-own, #closing-next, #closing-standings tbody tr, .score-check'), [
       'You 2nd',
-      'The next night will open on this page.',
+      'Ask for a rematch',
       '1 Nora 730',
       '2 Ben (you) 545',
-      'The scores are the host’s word: this device has no signed record to check.',
+      'The scores are the host’s word: they are not checked on this device yet.',
     ]);
   });
 });

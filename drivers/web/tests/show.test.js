@@ -380,6 +380,8 @@ test('the stage opens with the first stake, counts down for all but a newcomer, 
     await show(page, playing);
     await page.locator('#tv-countdown', { hasText: '9' }).waitFor();
     await show(page, { ...playing, seat: { ...playing.seat, hosting: { ...playing.seat.hosting, paused: true } } });
+    // A pause is shown only once it has lasted.
+    await page.evaluate('delete performance.now');
     await announces(page, 'Paused');
     assert.deepEqual(await read(page, '#tv-countdown'), ['']);
   });

@@ -23,6 +23,6 @@ export function signed(terms, report = null) {
       lead_ms: 0,
     },
     report,
-    wanted_roll: null,
+    wanted_roll: report?.wanted_roll ?? null,
   };
 }

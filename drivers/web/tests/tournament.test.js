@@ -48,7 +48,8 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   const maya = await closed.context().newPage();
   maya.setDefaultTimeout(PATIENCE);
   await maya.goto(night.link);
-  await ben.locator('#news', { hasText: 'You missed 1 stake: −10.' }).waitFor();
+  // His seat was freed before the first roll, so his first bet enters him.
+  await ben.locator('#news', { hasText: 'You start with 490, because you missed the first stakes.' }).waitFor();
   const ways = { cautious: maya, contrary: ben, bold: cleo };
   const pages = Object.values(ways);
   for (const played of [2, 3]) {

@@ -224,10 +224,7 @@ test('in an ordinary night, a newcomer sees no closed spots, who is offline, and
     await page.locator('#words', { hasText: /^Eleven$/ }).waitFor();
     assert.ok(await page.locator('#net small').evaluate((part) => part.scrollWidth <= part.clientWidth));
     assert.equal(await page.locator('[data-bet="field"][data-result]').count(), 0);
-    await show(
-      page,
-      withNight(scene('point', { round: 4, players }), { offline: [BERT.slice(0, 12)] }, { [MAYA]: -5 }),
-    );
+    await show(page, withNight(scene('point', { round: 4, players }), { offline: [BERT] }, { [MAYA]: -5 }));
     await page.locator('#waits', { hasText: 'Waiting for Bert (offline) to roll.' }).waitFor();
     await page.locator('.seat[data-state="offline"]', { hasText: 'Bert' }).waitFor();
   });
