@@ -20,7 +20,7 @@ use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
 use crate::data_dir::{DataDir, DataDirError, write_whole};
-use crate::{files, journal};
+use crate::{Identity, files, journal};
 
 const STAGING: &str = "move.unfinished";
 /// Starts the content of the marker `moved` during an import. The backup's name follows.
@@ -117,25 +117,18 @@ impl<'a> Staging<'a> {
         &self.path
     }
 
-    /// Backs the game up. Returns the backup, and the names and paths of all files to move.
+    /// Backs the game up. Returns the backup, and the names and paths of all files to move. If the
+    /// identity is sealed, the other secrets are encrypted to it.
     pub fn export(
         &self,
         genesis: &Genesis,
         keypair: &Keypair,
         now: u64,
     ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
-        self.export_as(FORMAT, genesis, keypair, now)
-    }
-
-    /// Like [`export`](Self::export), with the other secrets encrypted to the identity, which should
-    /// be sealed. Releases up to 0.5.0 cannot import this.
-    pub fn export_encrypted(
-        &self,
-        genesis: &Genesis,
-        keypair: &Keypair,
-        now: u64,
-    ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
-        self.export_as(SEALED_FORMAT, genesis, keypair, now)
+        // In doubt, encrypting is the safe choice.
+        let outside = Identity::outside(self.data_dir.directory());
+        let is_open = outside.is_ok_and(|key| key.is_none_or(|key| !key.is_sealed));
+        self.export_as(if is_open { FORMAT } else { SEALED_FORMAT }, genesis, keypair, now)
     }
 
     fn export_as(

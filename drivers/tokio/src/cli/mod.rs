@@ -267,8 +267,8 @@ async fn dispatch(command: Command, config: Settings, session: Session) -> anyho
         Command::Game(GameCommand::Restore(arguments)) => {
             hosting::game::restore::run(&config, arguments, output).await
         }
-        Command::Game(GameCommand::Export { file, encrypt }) => {
-            hosting::game::moving::export(&config, &file, encrypt, output)
+        Command::Game(GameCommand::Export { file }) => {
+            hosting::game::moving::export(&config, &file, output)
         }
         Command::Game(GameCommand::Import { file }) => {
             hosting::game::moving::import(&config, &file, output)

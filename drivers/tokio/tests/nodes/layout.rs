@@ -165,11 +165,6 @@ async fn files_of_real_nodes_are_listed_restored_and_moved() {
     fs::write(at("second/idempotency-keys"), "a ticket").unwrap();
     with_passphrase(&at("second"), &["key", "seal"]);
     with_passphrase(&at("second"), &["game", "export", &file]);
-    assert_eq!(entries(&file)[0], "bitcraps-game-1", "release 0.5.0 reads no other");
-    assert!(entries(&file).contains(&"network-keys".into()));
-    fs::remove_file(&file).unwrap();
-    with_passphrase(&at("second"), &["game", "restore", "--take-back"]);
-    with_passphrase(&at("second"), &["game", "export", "--encrypt", &file]);
     assert_eq!(entries(&file), ["bitcraps-game-2", "identity", "genesis", "history.redb"]);
     with_passphrase(&at("third"), &["game", "import", &file]);
     assert_eq!(attached(&at("third")), attached(&at("second")));

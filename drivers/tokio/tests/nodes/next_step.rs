@@ -205,8 +205,7 @@ async fn old_disk_and_export_bring_their_key_or_open_with_the_phrase() {
     assert_eq!(files(&desk), expected);
 
     let sealed = "BITCRAPS_PASSPHRASE=forgotten bitcraps";
-    desk.types(&format!("{sealed} key seal && {sealed} game export friday.game --encrypt"), 0)
-        .await;
+    desk.types(&format!("{sealed} key seal && {sealed} game export friday.game"), 0).await;
     desk.computer = "remembering";
     desk.types(&format!("{sealed} game restore --target friday.game"), 0).await;
     assert_eq!(files(&desk), expected);

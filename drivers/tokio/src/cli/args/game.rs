@@ -44,11 +44,8 @@ pub(crate) enum GameCommand {
     Restore(GameRestore),
     /// Pack the stopped game into a file, to move it
     Export {
-        /// The file to create; it includes your key
+        /// The file to create; it includes your key, and is encrypted if that has a passphrase
         file: PathBuf,
-        /// Protect all secrets with your key's passphrase; the import then needs 0.6.0 or later
-        #[arg(long)]
-        encrypt: bool,
     },
     /// Continue an exported game on this computer
     Import {

@@ -99,7 +99,7 @@ class Tour(BaseTour):
             self.product.json("game", "restore", "--dry-run", data=self.at("league", name))["privacy_unknown"]
             for name in ("doubt", "recovered")
         ]
-        for call in "game start", "game export x.game --encrypt", "join 3467-9ACD-EFHJ --bluetooth off":
+        for call in "game start", "join 3467-9ACD-EFHJ --bluetooth off":
             self.cause(*call.split(), data=ANNA)
         self.cause("game", "export", "x.game", data="league/left")
 

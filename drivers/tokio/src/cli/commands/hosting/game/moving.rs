@@ -3,8 +3,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context as _, bail, ensure};
-use bitcraps_host::data_dir::layout;
+use anyhow::{Context as _, bail};
 use bitcraps_host::lock::Lock;
 use bitcraps_host::rescue::{Imported, Key, RestoreSource, Staging, Start};
 use bitcraps_host::{Identity, files};
@@ -22,12 +21,7 @@ const OWN_EXPORT: &str = "warning: this file has the game as it left this comput
     played elsewhere since, do not start it here, which would undo those nights: export it there, \
     and import that new file first";
 
-pub(crate) fn export(
-    config: &Settings,
-    file: &Path,
-    encrypt: bool,
-    output: Output,
-) -> anyhow::Result<()> {
+pub(crate) fn export(config: &Settings, file: &Path, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     advice::check_move(config)?;
     let genesis = data_dir.genesis()?;
@@ -36,13 +30,8 @@ pub(crate) fn export(
     let start = Start { hosts: true, accepts_loss: false };
     advice::warn(&advice::consult(config, |guide| guide.check_start(&keypair, start))?);
     let is_sealed = Identity::outside(data_dir.directory())?.is_some_and(|key| key.is_sealed);
-    ensure!(
-        is_sealed || !encrypt,
-        Usage("--encrypt needs a key with a passphrase; set one with: bitcraps key seal".into())
-    );
     let staging = Staging::new(&data_dir)?;
-    let export = if encrypt { Staging::export_encrypted } else { Staging::export };
-    let (created, paths) = export(&staging, &genesis, &keypair, unix_seconds())?;
+    let (created, paths) = staging.export(&genesis, &keypair, unix_seconds())?;
 
     let shown = file.display();
     let out = match files::private().write(true).create_new(true).open(file) {
@@ -62,24 +51,11 @@ pub(crate) fn export(
             "note: settings do not move: start once with --remove-dealers off on the new computer",
         );
     }
-    if encrypt {
-        aside(
-            "note: your passphrase protects the keys in the file, but not the history of play. The \
-             import needs that passphrase, and a release after 0.5.0. For an older one, run \
-             `game restore --take-back` here, and export again without --encrypt",
-        );
-        for (name, _) in paths.iter().filter(|(name, _)| layout::is_unsealed_secret(name)) {
-            aside(&format!("warning: the secret file {name} is too large, and is not encrypted"));
-        }
-    } else if is_sealed {
-        aside(
-            "warning: your passphrase protects only your key, not the game's other secrets in the \
-             file. To protect those too, delete it, run `game restore --take-back`, and export \
-             again with --encrypt",
-        );
+    if is_sealed {
+        aside("note: the import needs your passphrase, or else your recovery phrase");
     }
     let view =
-        json!({ "file": shown.to_string(), "height": created.newest.0, "encrypted": encrypt });
+        json!({ "file": shown.to_string(), "height": created.newest.0, "encrypted": is_sealed });
     output.answer(&view, || {
         format!(
             "exported \"{}\" up to block {} to {shown}; it no longer starts on this computer\nThe \
