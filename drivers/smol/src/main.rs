@@ -76,6 +76,7 @@ fn check_supported(config: &Settings) -> Result<(), Problems> {
     let settings = [
         ("api", api.value.is_some(), &api.source),
         ("backup", backup.value.is_some(), &backup.source),
+        ("backup_every", true, &config.backup_every.source),
         ("bluetooth", bluetooth.value, &bluetooth.source),
         ("found", !found.value.is_empty(), &found.source),
         ("max_games", max_games.value.is_some(), &max_games.source),
@@ -84,13 +85,21 @@ fn check_supported(config: &Settings) -> Result<(), Problems> {
         ("via", via.value.as_ref().is_some_and(|gateways| !gateways.is_empty()), &via.source),
         ("web", web.value.is_some(), &web.source),
     ];
-    let problems: Vec<String> = settings
+    let mut problems: Vec<String> = settings
         .into_iter()
         .filter(|(_, is_set, source)| *is_set && **source != Source::Default)
         .map(|(name, _, source)| {
             format!("{name}: not supported by bitcraps-smol; remove it, or use bitcraps ({source})")
         })
         .collect();
+    if backup.value.is_none()
+        && let Some(place) = config.backup_target()
+    {
+        problems.push(format!(
+            "backup: this node is backed up to {place}, which bitcraps-smol cannot do; use \
+             bitcraps, or set BITCRAPS_BACKUP=off"
+        ));
+    }
     if problems.is_empty() { Ok(()) } else { Err(Problems { problems }) }
 }
 

@@ -47,4 +47,9 @@ fn setting_that_only_bitcraps_implements_is_refused() {
         file.display()
     );
     assert_eq!((output.status.code(), output.stderr), (Some(2), expected.into_bytes()));
+
+    std::fs::write(directory.path().join("game-backups.other"), "/backups\n").unwrap();
+    let output = smol(&["node", "--data-dir", directory.path().to_str().unwrap()]);
+    let is_named = String::from_utf8_lossy(&output.stderr).contains("is backed up to /backups");
+    assert!(output.status.code() == Some(2) && is_named, "{output:?}");
 }

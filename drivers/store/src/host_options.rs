@@ -8,6 +8,7 @@
 
 use bitcraps_protocol::craps::spoken::odds_multiples;
 
+use crate::backup::location::remembered;
 use crate::data_dir::layout::{HOST_OPTIONS, HOST_RULES};
 use crate::data_dir::{DataDir, DataDirError};
 
@@ -106,6 +107,8 @@ pub fn read(data_dir: &DataDir) -> Vec<HostOption> {
     let mut options: Vec<_> = text.lines().filter_map(HostOption::decode).collect();
     let has_copy = data_dir.directory().join(RULES_COPY).is_file();
     options.retain(|option| option.is_repeatable() && (has_copy || !option.is_rules_copy()));
+    // A start refuses an interval without a target.
+    options.retain(|option| option.flag != "backup-every" || remembered(data_dir).is_some());
     options.sort_by_key(|option| !option.flag.is_empty());
     upgrade(options)
 }
@@ -205,6 +208,9 @@ mod tests {
     fn options_stored_by_0_8_0_keep_their_meaning() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
+        data_dir.write(HOST_OPTIONS, b"--backup-every=5m\n--lobby\n").unwrap();
+        assert_eq!(stored(&data_dir), ["--lobby"]);
+        crate::rescue::remember_target(&data_dir, home.path()).unwrap();
         for (file, expected) in [
             ("--fair\n--rolls=50\n--expires=12\n", "--expires 12s --tournament=8"),
             ("--tournament=4\n--fair\n--rebuys=1\n--private\n", "--tournament=4"),

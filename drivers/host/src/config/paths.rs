@@ -1,13 +1,17 @@
 //! Path settings that the system would accept, but that mean no place or another one.
 
 use std::path::Path;
+use std::time::Duration;
 
 use bitcraps_api::duration;
-use bitcraps_store::backup::location::Location;
+use bitcraps_store::backup::location::{self, Location};
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::path_mistake::Mistake;
 
-use super::{OFF, Settings, Source};
+use super::{OFF, Settings, Source, Sourced};
 
+/// The default of `backup_every` for a hosted game.
+const GAME_INTERVAL: Duration = Duration::from_mins(5);
 /// The values that read as "off", in any case.
 const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
 /// Their opposites, which do not say where.
@@ -19,12 +23,33 @@ const SCHEDULES: [&str; 6] = ["auto", "daily", "nightly", "weekly", "monthly", "
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
 impl Settings {
-    /// Returns the backup target for further checks, if it is a directory.
+    /// Returns the place to which the node backs up: that of `backup`, or else the one that the data
+    /// directory remembers. An isolated copy does not inherit the target of its original.
+    pub fn backup_target(&self) -> Option<String> {
+        self.backup.value.clone().or_else(|| location::remembered(&self.remembering()?))
+    }
+
+    /// Returns that target for further checks, if it is a directory.
     #[doc(hidden)]
     pub fn backup_location(&self) -> Option<Location> {
-        let (path, source) = (self.backup.value.as_ref()?, &self.backup.source);
-        let is_stored = matches!(source, Source::File(_) | Source::Environment);
+        let Some(path) = &self.backup.value else {
+            return Location::remembered(&self.remembering()?);
+        };
+        let is_stored = matches!(self.backup.source, Source::File(_) | Source::Environment);
         Location::new(path, is_stored, &self.data_dir.value)
+    }
+
+    /// Returns the data directory, if its remembered target applies.
+    fn remembering(&self) -> Option<DataDir> {
+        let applies = !self.is_backup_off() && !self.light.value && !self.isolated.value;
+        applies.then(|| DataDir::new(&self.data_dir.value))
+    }
+
+    /// Returns the interval between backups to that target. The guests of a hosted game may store no
+    /// blocks, so its default is shorter.
+    pub fn backup_interval(&self, is_game: bool) -> Duration {
+        let Sourced { value, source } = &self.backup_every;
+        if is_game && *source == Source::Default { GAME_INTERVAL.min(*value) } else { *value }
     }
 
     /// Returns whether `backup` is turned off, and not merely unset.
@@ -57,7 +82,8 @@ pub(super) fn check(config: &mut Settings) -> Vec<String> {
         problems.extend(reason.map(|reason| format!("{name}: {path:?} {reason} ({source})")));
     };
     if let Some(target) = backup.value.as_deref().filter(|target| !target.starts_with("s3://")) {
-        report("backup", target, &backup.source, keyword(target).or_else(|| mistake(target)));
+        let reason = keyword(target).or_else(|| mistake(target)).or_else(|| obstacle(target));
+        report("backup", target, &backup.source, reason);
     }
     if let Some(path) = via_roots.value.as_deref().map(Path::to_string_lossy) {
         report("via_roots", &path, &via_roots.source, mistake(&path));
@@ -83,6 +109,18 @@ fn keyword(target: &str) -> Option<String> {
         return None;
     };
     Some(format!("{advice}; for a directory of this name, write ./{target}"))
+}
+
+/// Names the file that keeps `target` from being a directory.
+fn obstacle(target: &str) -> Option<String> {
+    let target = Path::new(target);
+    let file = target.ancestors().find(|path| path.exists()).filter(|path| !path.is_dir())?;
+    let reason = if file == target {
+        "is a file".to_owned()
+    } else {
+        format!("is below the file {:?}", file.display())
+    };
+    Some(format!("{reason}; name a directory"))
 }
 
 /// Says why a path does not name the place that is meant, and what to write instead.
@@ -140,6 +178,8 @@ mod tests {
             ("node", "backup = '$HOME/a'", "backup: \"$HOME/a\" starts with a variable"),
             ("node", "backup = 'Daily'", "backup: \"Daily\" is not a place"),
             ("node", "backup = '6h'", "backup: \"6h\" is not a place"),
+            ("node", "backup = 'Cargo.toml'", "backup: \"Cargo.toml\" is a file"),
+            ("node", "backup = 'Cargo.toml/a'", "backup: \"Cargo.toml/a\" is below the file"),
             ("node", "backup = 'on'", "backup: \"on\" is not a place"),
             (
                 "node",
@@ -202,6 +242,15 @@ mod tests {
             let settings = load("node", file).unwrap().settings;
             assert_eq!(settings.is_backup_off(), is_off, "{file}");
             assert_eq!((settings.backup.value, settings.via_roots.value), (None, None));
+        }
+    }
+
+    #[test]
+    fn hosted_game_is_backed_up_every_five_minutes_unless_told_otherwise() {
+        for (file, minutes) in [("", [60, 5]), ("backup_every = '1h'", [60, 60])] {
+            let settings = load("node", file).unwrap().settings;
+            let interval = |is_game| settings.backup_interval(is_game).as_secs() / 60;
+            assert_eq!([false, true].map(interval), minutes);
         }
     }
 

@@ -317,7 +317,8 @@ settings! {
          [default: archive]"
     );
 
-    /// The destination of backups, if any: a directory or `s3://BUCKET/PREFIX`.
+    /// The destination of backups: a directory or `s3://BUCKET/PREFIX`. Without it, a node uses the
+    /// [remembered one](Settings::backup_target).
     backup: Option<String> = optional(|text| {
         if is_on(&light) && !paths::is_off(text) {
             return Err("is not supported: a light node has nothing to back up");
@@ -325,12 +326,13 @@ settings! {
         Ok(text.to_owned())
     }),
     Flag::new("TARGET").help(
-        "Back up to this directory or s3://BUCKET/PREFIX: incrementally, every hour. Each backup \
-         can be restored for 30 days, and needs older ones. `off` also forgets the last target \
+        "Back up to this directory or s3://BUCKET/PREFIX. Each backup can be restored for 30 days. \
+         Remembered for later starts and the `backup` commands, until `off` \
          [env: BITCRAPS_BACKUP=]"
     );
 
-    /// The interval between incremental backups to `backup`; at most an hour, on which alerts rely.
+    /// The interval between backups to `backup`; at most an hour, on which alerts rely. A hosted
+    /// game has [another default](Settings::backup_interval).
     backup_every: Duration = text("1h", |text| {
         let every = parse::duration(text, 59)?;
         if every > Duration::from_hours(1) {
@@ -339,8 +341,8 @@ settings! {
         Ok(every)
     }),
     Flag::new("TIME").help(
-        "Time between incremental backups to --backup, up to 1h. With 5m, they are as recent as a \
-         hosted game's local ones [env: BITCRAPS_BACKUP_EVERY=] [default: 1h]"
+        "Time between backups to --backup, up to 1h [env: BITCRAPS_BACKUP_EVERY=] [default: 5m for \
+         a hosted game, otherwise 1h]"
     );
 
     /// The log filter, in `tracing_subscriber::EnvFilter` syntax.

@@ -1,8 +1,10 @@
 //! Checks that a backup directory is the place that the operator means.
 //!
 //! The data directory records where the backups went, so that a later run notices if the same
-//! setting now leads elsewhere: to an empty mount point, or into another working directory.
+//! setting now leads elsewhere: to an empty mount point, or into another working directory. A start
+//! that names no target uses the [`remembered`] one.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::attachment::BACKUP_TARGET;
@@ -16,8 +18,10 @@ const FILE: &str = "backup-target";
 /// The directories in which systems and people mount other disks.
 const MOUNT_DIRECTORIES: [&str; 4] = ["/mnt", "/media", "/run/media", "/Volumes"];
 
-const MOUNT_ADVICE: &str = "mount the disk, then run `bitcraps backup create`. If it is gone for \
-    good, set `backup` to another directory";
+const MOUNT_ADVICE: &str = "connect and mount the disk; a running node then backs up to it by \
+    itself. If it is gone for good, start with --backup and another directory, or --backup off";
+const UNKNOWN_ADVICE: &str = "connect and mount its disk; a running node then backs up to it by \
+    itself. Otherwise, start with --backup and a directory of this computer, or --backup off";
 const EMPTY_ADVICE: &str = "if they are on a disk that is not mounted, mount it, and restart the \
     node. If you have removed them, this warning ends with the next start";
 const MOVED_ADVICE: &str =
@@ -30,6 +34,8 @@ pub struct Location {
     directory: PathBuf,
     /// Whether the setting comes from a file or variable, which outlasts the working directory.
     is_stored: bool,
+    /// Whether no setting names it. A restore or an import may have brought another computer's path.
+    is_remembered: bool,
     data_dir: DataDir,
 }
 
@@ -59,8 +65,15 @@ impl Location {
             setting: setting.to_owned(),
             directory: std::path::absolute(setting).unwrap_or_else(|_| setting.into()),
             is_stored,
+            is_remembered: false,
             data_dir: DataDir::new(data_dir),
         })
+    }
+
+    /// Returns the [`remembered`] location, or `None` if there is none or it is a bucket.
+    pub fn remembered(data_dir: &DataDir) -> Option<Self> {
+        let location = Self::new(&remembered(data_dir)?, false, data_dir.directory())?;
+        Some(Self { is_remembered: true, ..location })
     }
 
     /// Returns the directory's full path.
@@ -70,7 +83,13 @@ impl Location {
 
     /// Returns the most important concern, if any. It changes nothing.
     pub fn concern(&self) -> Option<Concern> {
-        self.unmounted().or_else(|| self.misspelled())
+        self.absence().or_else(|| self.misspelled())
+    }
+
+    /// Returns the reason why nothing may be written to the directory now, if there is one. A backup
+    /// under an empty mount point would be on the wrong disk, and hidden once the right one returns.
+    pub fn absence(&self) -> Option<Concern> {
+        self.unmounted().or_else(|| self.unknown())
     }
 
     /// Returns the most important advice that is no concern.
@@ -145,7 +164,7 @@ impl Location {
 
     /// Records where the backups go, unless that would hide a [`concern`](Self::concern).
     pub fn remember(&self) {
-        if self.unmounted().is_some() || self.earlier_directory().is_some() {
+        if self.absence().is_some() || self.earlier_directory().is_some() {
             return;
         }
         let before = self.own_record();
@@ -164,7 +183,7 @@ impl Location {
 
     fn unmounted(&self) -> Option<Concern> {
         if let Err(error) = mount::check_links(&self.directory) {
-            let next = "then run `bitcraps backup create`";
+            let next = "a running node then backs up to it by itself";
             return Some(Concern { reason: error.to_string(), next });
         }
         let disk = mount::root_of(&self.directory)?;
@@ -182,6 +201,14 @@ impl Location {
         (expects_disk && self.shares_disk()).then(|| Concern {
             reason: format!("no disk is mounted for {directory}, so it is on the node's own disk"),
             next: MOUNT_ADVICE,
+        })
+    }
+
+    /// Finds a remembered directory that this data directory has never used, and that has no files.
+    fn unknown(&self) -> Option<Concern> {
+        (self.is_remembered && self.is_new() && is_absent(&self.directory)).then(|| Concern {
+            reason: format!("the backup target {} is missing or empty", self.setting),
+            next: UNKNOWN_ADVICE,
         })
     }
 
@@ -227,7 +254,7 @@ impl Location {
     }
 }
 
-/// Returns the target to which the node in `data_dir` was last backed up, without reading it.
+/// Returns the last target that a start in `data_dir` has named, unless backups were turned off.
 pub fn remembered(data_dir: &DataDir) -> Option<String> {
     let text = data_dir.read(BACKUP_TARGET).ok()??;
     // The file can come from an import, and its text is printed in commands.
@@ -235,32 +262,30 @@ pub fn remembered(data_dir: &DataDir) -> Option<String> {
     (!place.is_empty() && !place.contains(char::is_control)).then(|| place.to_owned())
 }
 
-/// Returns whether the game in `data_dir` has a [`remembered`] target, or has turned it off.
+/// Returns whether the node in `data_dir` has a [`remembered`] target, or has turned it off.
 #[doc(hidden)]
 pub fn is_decided(data_dir: &DataDir) -> bool {
     data_dir.directory().join(BACKUP_TARGET).exists()
 }
 
-/// Records that a game which never had a target wants none.
-#[doc(hidden)]
-pub fn decline(data_dir: &DataDir) {
-    if !is_decided(data_dir)
-        && let Err(error) = data_dir.write(BACKUP_TARGET, b"")
-    {
-        tracing::warn!(%error, "cannot record that backups are off; check the file");
-    }
-}
-
-/// Forgets where the backups of `data_dir` went, and returns that target. The backups stay.
+/// Turns the backups of `data_dir` off, and returns their last target. The existing ones stay.
 pub fn forget(data_dir: &DataDir) -> Result<Option<String>, DataDirError> {
     let record = data_dir.read(FILE).ok().flatten().and_then(|text| Record::decode(&text));
     let place = remembered(data_dir);
-    if place.is_some() {
+    if place.is_some() || !is_decided(data_dir) {
         // A restore would bring back a file that is missing.
         data_dir.write(BACKUP_TARGET, b"")?;
     }
     data_dir.remove(FILE)?;
     Ok(place.or_else(|| Some(record?.directory.display().to_string())))
+}
+
+/// Returns whether `directory` is missing, or empty like an unused mount point.
+pub(crate) fn is_absent(directory: &Path) -> bool {
+    match directory.read_dir() {
+        Ok(mut names) => names.next().is_none(),
+        Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
+    }
 }
 
 fn resolve(path: &Path) -> PathBuf {
@@ -314,6 +339,25 @@ mod tests {
         fs::remove_dir_all(&target).unwrap();
         location.remember();
         assert_eq!(location.emptied().unwrap().next, EMPTY_ADVICE);
+    }
+
+    #[test]
+    fn remembered_directory_is_created_only_where_it_was_used() {
+        let home = tempfile::tempdir().unwrap();
+        let (data_dir, target) = (DataDir::new(home.path()), home.path().join("backups"));
+        data_dir.write(BACKUP_TARGET, target.to_str().unwrap().as_bytes()).unwrap();
+        let location = Location::remembered(&data_dir).unwrap();
+        let advice = || {
+            location.remember();
+            location.absence().map(|concern| concern.next)
+        };
+        assert_eq!(advice(), Some(UNKNOWN_ADVICE));
+        fs::create_dir(&target).unwrap();
+        assert_eq!(advice(), Some(UNKNOWN_ADVICE));
+        put_backup(&target);
+        assert_eq!(advice(), None);
+        fs::remove_dir_all(&target).unwrap();
+        assert_eq!(advice(), None);
     }
 
     #[test]

@@ -68,7 +68,7 @@ pub const TABLE: &[Row] = &[
     Row::directory(&["identity.damaged-*", "*.unfinished", "*.unreadable"]).secret(),
     Row::directory(&["set-aside-*", "restore-source"]).secret(),
     Row::directory(&["audit", "log", "plugins", "moved"]),
-    Row::directory(&["backup-target", "backup-verified", "game-backups.skipped"]),
+    Row::directory(&["backup-target", "backup-verified"]),
     Row::directory(&["role", "lock", "lock.pid", "api.sock", "api.new", "api.pipe"]),
 ];
 

@@ -37,6 +37,12 @@ pub enum Problem {
     /// A start would make a private game public.
     #[error("the game is private, but its network keys are missing")]
     NoKeys,
+    /// Nothing shows whether a start would make a private game public.
+    #[error(
+        "the game may be private: it was restored from backups without their `.files`, which hold \
+         a private game's keys"
+    )]
+    PrivacyUnknown,
     /// The key has been used, but there is no journal.
     #[error("the game's journal is missing")]
     Missing,
@@ -116,6 +122,7 @@ impl Advice {
             | Problem::NoIdentity
             | Problem::NoGenesis
             | Problem::NoKeys
+            | Problem::PrivacyUnknown
             | Problem::Damaged => true,
             Problem::Behind => needs_blocks && !start.accepts_loss,
             Problem::Missing | Problem::Empty if can_restore => needs_blocks,

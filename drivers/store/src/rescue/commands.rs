@@ -6,13 +6,11 @@ use std::path::{Path, PathBuf};
 use bitcraps_api::phrase;
 use bitcraps_protocol::identity::Keypair;
 
+use super::execute::remove_file;
 use super::step::{Command, Purpose};
-use super::{
-    ExistingKey, Guide, Key, Message, Move, Problem, Start, is_game, markers, remember_target,
-    set_aside,
-};
-use crate::backup::location::remembered;
-use crate::backup::{BackupError, Target, Unusable};
+use super::{ExistingKey, Guide, Key, Message, Move, Problem, Start, markers, set_aside};
+use crate::backup::{BackupError, Unusable};
+use crate::data_dir::layout::PRIVACY_UNKNOWN;
 use crate::identity::{Cost, IdentityError, Passphrase};
 use crate::lock::Lock;
 use crate::{Identity, files};
@@ -42,6 +40,15 @@ pub enum Refusal {
     Unusable(#[from] Unusable),
 }
 
+/// The kind of game that the operator expects `host` to start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Privacy {
+    /// `--private`.
+    Private,
+    /// `--public`.
+    Public,
+}
+
 impl Guide<'_> {
     /// Fails if the game is moving. Call it before an identity is created, which would block an
     /// import. It also completes an interrupted `--set-aside`, for which it takes the lock itself.
@@ -65,54 +72,71 @@ impl Guide<'_> {
     /// Fails if `start` would abandon blocks that can be restored, or make a private game public.
     /// Returns its warnings, and changes nothing.
     pub fn check_start(&self, keypair: &Keypair, start: Start) -> Result<Vec<Message>, Refusal> {
+        self.check(keypair, start, None)
+    }
+
+    /// Decides whether a node starts, and records that a game of unknown privacy is `declared`
+    /// public. Returns the warnings. Without a genesis, `host` then founds a network.
+    pub fn start(
+        &self,
+        keypair: &Keypair,
+        start: Start,
+        declared: Option<Privacy>,
+    ) -> Result<Vec<Message>, Refusal> {
+        let data_dir = self.data_dir;
+        let lacks_keys = declared == Some(Privacy::Private)
+            && data_dir.has_genesis()
+            && markers::is_public(data_dir);
+        let warnings = match self.check(keypair, start, declared) {
+            Err(Refusal::Unsafe(text)) if lacks_keys => return Err(Refusal::Usage(text)),
+            Ok(_) if lacks_keys => return Err(Refusal::Usage(self.not_private(start))),
+            checked => checked?,
+        };
+        if declared == Some(Privacy::Public) {
+            let path = data_dir.directory().join(PRIVACY_UNKNOWN);
+            if path.exists() {
+                remove_file(&path)?;
+            }
+        }
+        Ok(warnings)
+    }
+
+    fn check(
+        &self,
+        keypair: &Keypair,
+        start: Start,
+        declared: Option<Privacy>,
+    ) -> Result<Vec<Message>, Refusal> {
         let advice = self.advise(Key::Open(keypair))?;
         let mut warnings = self.findings(&advice);
         let text = self.notice(&advice, None).message();
-        let refusal =
-            || warnings.iter().fold(text.clone(), |all, next| all.and(next.clone().into_warning()));
+        let refusal = |text: Message| {
+            warnings.iter().fold(text, |all, next| all.and(next.clone().into_warning()))
+        };
+        let is_undecided = declared != Some(Privacy::Public)
+            && self.data_dir.has_genesis()
+            && markers::is_privacy_unknown(self.data_dir);
         match advice.problem {
             Some(Problem::NoGenesis | Problem::NoNetwork | Problem::NotRestored)
                 if !start.hosts =>
             {
-                return Err(Refusal::Usage(refusal()));
+                return Err(Refusal::Usage(refusal(text)));
             }
-            _ if advice.refuses(start) => return Err(Refusal::Unsafe(refusal())),
+            _ if advice.refuses(start) => return Err(Refusal::Unsafe(refusal(text))),
+            None if is_undecided => return Err(Refusal::Unsafe(refusal(text))),
+            // The notice is about the journal, with which this start could continue.
+            Some(_) if is_undecided => {
+                let cause = Message::from(format!("{}.", Problem::PrivacyUnknown));
+                let steps = self.privacy_steps(self.start_command(start, None));
+                return Err(Refusal::Unsafe(refusal(cause.and(steps))));
+            }
             None | Some(Problem::NoNetwork) => {}
             // The operator has chosen this journal.
             Some(Problem::Behind) if start.accepts_loss => {}
             Some(Problem::OtherKey) if !start.hosts => {}
             Some(_) => warnings.push(text),
         }
-        warnings.extend(self.key_warnings());
-        warnings.extend(self.sibling_warnings());
-        Ok(warnings)
-    }
-
-    /// Decides whether a node starts, and records a game's backup target. `is_private` is
-    /// `--private`. Returns the warnings. Without a genesis, `host` then founds a network.
-    pub fn start(
-        &self,
-        keypair: &Keypair,
-        start: Start,
-        is_private: bool,
-    ) -> Result<Vec<Message>, Refusal> {
-        let data_dir = self.data_dir;
-        let lacks_keys = is_private && data_dir.has_genesis() && markers::is_public(data_dir);
-        let mut warnings = match self.check_start(keypair, start) {
-            Err(Refusal::Unsafe(text)) if lacks_keys => return Err(Refusal::Usage(text)),
-            Ok(_) if lacks_keys => return Err(Refusal::Usage(self.not_private(start))),
-            checked => checked?,
-        };
-        // Only a game records its target, and the record outlasts the loss of its local backups.
-        if !start.hosts && !is_game(data_dir) && remembered(data_dir).is_none() {
-            return Ok(warnings);
-        }
-        warnings.extend(self.backup.and_then(|target| self.remember(target)));
-        let skipped = if self.names_backup() { None } else { remembered(data_dir) };
-        if let Err(error) = markers::set(data_dir, markers::SKIPPED, skipped.is_some()) {
-            warnings.push(format!("cannot write to {}: {error}", self.home()).into());
-        }
-        warnings.extend(skipped.map(|place| self.skipped_backups(&place)));
+        warnings.extend(self.reminders());
         Ok(warnings)
     }
 
@@ -121,21 +145,13 @@ impl Guide<'_> {
         if super::tests::flaw::Flaw::PrivacyDoubtIsForgotten.is_on() {
             return self.start_step(Purpose::Continue, start, None);
         }
-        let cause = self.unknown_privacy_warning().unwrap_or_else(|| {
-            let cause = format!(
-                "the network in {} is not private, or has lost its keys. A new private game needs \
-                 another --data-dir.",
-                self.home()
-            );
-            Message::from(cause).and(self.privacy_remedies())
-        });
-        cause.and(self.start_step(Purpose::ContinueIfPublic, start, None))
-    }
-
-    /// Records the game's `target`. Returns a warning if that fails.
-    pub(super) fn remember(&self, target: &dyn Target) -> Option<Message> {
-        let error = remember_target(self.data_dir, Path::new(&target.place())).err();
-        error.map(|error| error.to_string().into())
+        let cause = format!(
+            "the network in {} is not private, or has lost its keys. A new private game needs \
+             another --data-dir.",
+            self.home()
+        );
+        let start = self.start_step(Purpose::ContinueIfPublic, start, None);
+        Message::from(cause).and(self.privacy_remedies()).and(start)
     }
 
     /// Stores the identity of a recovery phrase. Returns it, and the new place of a game that was

@@ -166,7 +166,7 @@ fn network_files(data_dir: &DataDir) -> Vec<&'static str> {
 /// Records `place` if the game's target is absent. Returns a warning, since it may be an old copy.
 fn follow_disk(data_dir: &DataDir, place: &str) -> Option<Message> {
     let last = remembered(data_dir)?;
-    if !markers::is_absent(&last) {
+    if !markers::is_absent(&last) || markers::is_local(data_dir, place) {
         return None;
     }
     let warning = match markers::remember_target(data_dir, Path::new(place)) {

@@ -15,7 +15,7 @@ use super::{
     ExistingKey, Key, Message, Move, Problem, Restorer, Start, highest_block, is_game, markers,
     set_aside, stored_addresses,
 };
-use crate::backup::location::remembered;
+use crate::backup::location::{is_decided, remembered};
 use crate::backup::{Backup, Target, Unusable};
 use crate::data_dir::{DataDir, layout};
 use crate::journal::{self, Origin};
@@ -89,10 +89,15 @@ impl Guide<'_> {
                     && Journal::read(data_dir, &genesis, origin).ok()?.problem? != Problem::Damaged,
             )
         };
+        // The record outlasts the loss of a game's local backups.
+        let has_own_target = || {
+            let has_others = data_dir.genesis().is_ok_and(|genesis| genesis.validators.len() > 1);
+            remembered(data_dir).is_some() && !has_others
+        };
         is_game(data_dir)
             || Move::of(data_dir).is_some()
             || set_aside::is_interrupted(data_dir)
-            || remembered(data_dir).is_some()
+            || has_own_target()
             || markers::is_privacy_unknown(data_dir)
             || !data_dir.has_genesis() && journal::is_unused(&directory).unwrap_or_default()
             || founder_has_lost_all().unwrap_or_default()
@@ -100,10 +105,7 @@ impl Guide<'_> {
 
     /// Returns the warnings that also apply while the node runs. It does not read the journal.
     pub fn reminders(&self) -> Vec<Message> {
-        let skipped =
-            markers::skipped_target(self.data_dir).map(|place| self.skipped_backups(&place));
-        let warnings = self.key_warnings().chain(skipped);
-        warnings.chain(self.sibling_warnings()).collect()
+        self.key_warning().map(Message::from).into_iter().chain(self.sibling_warnings()).collect()
     }
 
     /// Returns the step for a forgotten passphrase.
@@ -130,14 +132,6 @@ impl Guide<'_> {
     fn repeat_set_aside(&self) -> Message {
         let repeat = "Or, as a --set-aside was interrupted, repeat that command without --dry-run.";
         set_aside::is_interrupted(self.data_dir).then_some(repeat).into()
-    }
-
-    /// Returns the warning of a `backup create` without a target, if the game has had one.
-    pub fn omitted_backup(&self) -> Option<Message> {
-        let place = self.omitted_target(None)?;
-        let step =
-            self.shell.step(Purpose::AlsoBackUp(place.clone()), Command::CreateBackup(place));
-        Some(Message::from("this backup stays in the data directory.").and(step))
     }
 
     /// Returns the steps that bring the game back from `place` after the loss of its directory.
@@ -171,6 +165,7 @@ impl Guide<'_> {
                  check their permissions before you restore them."
                     .into()
             }
+            (Problem::PrivacyUnknown, ..) => format!("{problem}.").into(),
             (Problem::NoNetwork | Problem::NotRestored, ..) => {
                 format!("the data directory {} {problem}.", self.home()).into()
             }
@@ -182,8 +177,11 @@ impl Guide<'_> {
             }
             (_, _, None) => format!("{problem}.").into(),
         };
+        // A restore that mends another problem may also bring the keys.
+        let is_in_doubt = markers::is_privacy_unknown(self.data_dir);
+        let problem = advice.problem.or(is_in_doubt.then_some(Problem::PrivacyUnknown));
         let diagnosis =
-            advice.problem.map(|problem| Diagnosis { problem, description: describe(problem) });
+            problem.map(|problem| Diagnosis { problem, description: describe(problem) });
         let mut warnings = self.findings(advice);
         warnings.extend(self.reminders());
         let steps = self.steps(advice, source).and(self.repeat_set_aside());
@@ -280,12 +278,14 @@ impl Guide<'_> {
             }
             _ => "This validator votes once its peers have reported how far it had voted.",
         }));
-        if let Some(place) = self.omitted_target(source)
+        let mut command = self.start_command(start, source);
+        if command.backup.is_none()
+            && self.backup.is_none()
+            && let Some(place) = remembered(self.data_dir)
             && markers::is_absent(&place)
         {
             steps.push(format!("Connect the disk with {} first.", line(&place)));
         }
-        let mut command = self.start_command(start, source);
         let has_peers = self.has_peers || command.peers.is_some();
         // A restored node that cannot make blocks alone has to find the others.
         let needs_peers = voteless.is_some_and(|role| !role.is_sole());
@@ -296,12 +296,11 @@ impl Guide<'_> {
             );
             command.peers = Some("HOST:PORT".into());
         }
-        let purpose = if markers::is_privacy_unknown(self.data_dir) {
-            Purpose::ContinueIfPublic
+        steps.push(if markers::is_privacy_unknown(self.data_dir) {
+            self.privacy_steps(command)
         } else {
-            Purpose::Continue
-        };
-        steps.push(self.shell.step(purpose, Command::Start(command)));
+            self.shell.step(Purpose::Continue, Command::Start(command))
+        });
         // A `host` in an empty directory founds such a game, also by mistake.
         if start.hosts
             && validators.is_none()
@@ -337,6 +336,8 @@ impl Guide<'_> {
                 format!("Otherwise, copy the file `genesis` from a player's node to {home}.").into()
             }
             Some(Problem::Damaged) => self.shell.step(Purpose::SetJournalAside, Command::Repair),
+            // Such a start would be refused.
+            _ if markers::is_privacy_unknown(self.data_dir) => Message::default(),
             _ => node(Purpose::FetchFromPeers, false).and(node(Purpose::GiveUpChips, true)),
         };
         let purpose = if problem == Some(Problem::NotRestored) {
@@ -350,9 +351,9 @@ impl Guide<'_> {
             .and(last_resorts)
     }
 
-    /// Returns the doubts that a restore has left about the network's keys.
-    pub(super) fn key_warnings(&self) -> impl Iterator<Item = Message> {
-        let unreadable = self.data_dir.has_unreadable_keys().then(|| {
+    /// Returns the warning about network keys that a restore has moved aside.
+    fn key_warning(&self) -> Option<String> {
+        self.data_dir.has_unreadable_keys().then(|| {
             let advice = if self.data_dir.awaits_restored_keys() {
                 "It was interrupted: repeat it, and do not delete that file"
             } else {
@@ -364,43 +365,22 @@ impl Guide<'_> {
                 layout::UNREADABLE_KEYS,
                 self.home()
             )
-        });
-        self.unknown_privacy_warning().into_iter().chain(unreadable.map(Message::from))
+        })
     }
 
-    pub(super) fn unknown_privacy_warning(&self) -> Option<Message> {
-        if !markers::is_privacy_unknown(self.data_dir) {
-            return None;
-        }
-        let cause = "the game was restored from backups without their `.files`, which hold a \
-                     private game's keys, so it runs as a public one.";
-        Some(Message::from(cause).and(self.privacy_remedies()).and(format!(
-            "If it was always public, delete the file `{}` in {} to end this warning.",
-            layout::PRIVACY_UNKNOWN,
-            self.home()
-        )))
+    /// Returns the ways to start a game of unknown privacy: with its keys, or as a public one with
+    /// the options of `command`.
+    pub(super) fn privacy_steps(&self, mut command: StartCommand) -> Message {
+        command.start.hosts = true;
+        command.options.push("--public".into());
+        let declare = self.shell.step(Purpose::ContinueIfPublic, Command::Start(command));
+        self.privacy_remedies().and(declare)
     }
 
     pub(super) fn privacy_remedies(&self) -> Message {
         self.shell
             .restore_step(Purpose::FindFiles, Argument::AnyTarget)
             .and(self.shell.restore_step(Purpose::UsePrivateLink, Argument::Link))
-    }
-
-    pub(super) fn skipped_backups(&self, place: &str) -> Message {
-        let start = Start { hosts: true, accepts_loss: false };
-        let host = self.typed_command(start).unwrap_or_else(|| self.start_command(start, None));
-        let step = |purpose, backup: &str| {
-            let command = StartCommand { backup: Some(backup.into()), ..host.clone() };
-            self.shell.step(purpose, Command::Start(command))
-        };
-        let cause = format!(
-            "the game was started without --backup, so it is no longer backed up to {}.",
-            line(place)
-        );
-        Message::from(cause)
-            .and(step(Purpose::ResumeBackups, place))
-            .and(step(Purpose::EndBackups, "off"))
     }
 
     pub(super) fn start_step(
@@ -413,7 +393,7 @@ impl Guide<'_> {
     }
 
     /// Returns a start with the options of the last `host`. This command's own settings win.
-    fn start_command(&self, start: Start, source: Option<&str>) -> StartCommand {
+    pub(super) fn start_command(&self, start: Start, source: Option<&str>) -> StartCommand {
         let stored = if start.hosts { host_options::read(self.data_dir) } else { Vec::new() };
         let (peers, others): (Vec<_>, Vec<_>) =
             stored.into_iter().partition(|option| option.flag == "peers");
@@ -427,7 +407,7 @@ impl Guide<'_> {
                 .flat_map(|option| option.words(self.data_dir))
                 .chain(self.is_isolated.then(|| "--isolated".into()))
                 .collect(),
-            backup: self.backup_flag.clone().or_else(|| self.omitted_target(source)),
+            backup: self.backup_flag.clone().or_else(|| self.replacement_target(source?)),
             peers: self.peers_flag.clone().or(peers),
         }
     }
@@ -438,23 +418,15 @@ impl Guide<'_> {
         Some(StartCommand { start, typed, options: Vec::new(), backup: None, peers: None })
     }
 
-    /// Returns the target that a start needs as a flag, because no setting names one.
-    fn omitted_target(&self, source: Option<&str>) -> Option<String> {
-        if self.names_backup() {
-            return None;
-        }
-        let source = source.filter(|place| !markers::is_local(self.data_dir, place));
-        let last = remembered(self.data_dir);
-        if last.as_deref().is_some_and(markers::is_present) {
-            return last;
-        }
-        // The disk may be mounted elsewhere now, so the source of the restore comes first.
-        source.map(markers::full_place).or(last)
-    }
-
-    /// Returns whether the command has a target, or `--backup off`.
-    pub(super) fn names_backup(&self) -> bool {
-        self.backup.is_some() || self.backup_flag.is_some()
+    /// Returns the `source` of a restore as the target that a start should name, unless the game has
+    /// one that works, or wants none. The disk may be mounted elsewhere now.
+    fn replacement_target(&self, source: &str) -> Option<String> {
+        let is_settled = match remembered(self.data_dir) {
+            Some(last) => markers::is_present(&last),
+            None => is_decided(self.data_dir),
+        };
+        let is_kept = is_settled || self.backup.is_some();
+        (!is_kept && !markers::is_local(self.data_dir, source)).then(|| markers::full_place(source))
     }
 
     pub(super) fn known_target(&self) -> Option<String> {

@@ -1,31 +1,17 @@
 //! The small files in which one command leaves facts for the advice of later ones.
 
 use std::collections::BTreeSet;
-use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use bitcraps_api::endpoint::is_peer_address;
 
-use crate::backup::location::remembered;
+use crate::backup::location;
 use crate::data_dir::layout::{BACKUP_TARGET, PRIVACY_UNKNOWN};
 use crate::data_dir::{DataDir, DataDirError};
-use crate::files;
 
-/// Exists if the last start did not back up to the [`remembered`] target.
-pub(super) const SKIPPED: &str = "game-backups.skipped";
-
-/// Creates or removes the marker `name`.
-pub(super) fn set(data_dir: &DataDir, name: &str, exists: bool) -> io::Result<()> {
-    let path = data_dir.directory().join(name);
-    match (path.exists(), exists) {
-        (false, true) => files::create_whole(&path, &[]),
-        (true, false) => files::remove_file(path),
-        (false, false) | (true, true) => Ok(()),
-    }
-}
-
-/// Returns whether the game may have been private, although it has no network key.
-pub(super) fn is_privacy_unknown(data_dir: &DataDir) -> bool {
+/// Returns whether the game may have been private, although it has no network key. Such a
+/// game must not start.
+pub fn is_privacy_unknown(data_dir: &DataDir) -> bool {
     #[cfg(test)]
     if super::tests::flaw::Flaw::PrivacyDoubtIsForgotten.is_on() {
         return false;
@@ -37,8 +23,8 @@ pub(super) fn is_public(data_dir: &DataDir) -> bool {
     data_dir.keys().is_ok_and(|stored| stored.keys.is_empty())
 }
 
-/// Records the directory or bucket to which a game is backed up. Commands that are not given it can
-/// then still notice that the data directory is an old copy.
+/// Records the directory or bucket to which a node is backed up, for the starts and commands that
+/// name none.
 pub fn remember_target(data_dir: &DataDir, place: &Path) -> Result<(), DataDirError> {
     let text = full_place(&place.to_string_lossy()) + "\n";
     if data_dir.read(BACKUP_TARGET).is_ok_and(|known| known.as_ref() == Some(&text)) {
@@ -56,11 +42,6 @@ pub fn stored_addresses(data_dir: &DataDir) -> Vec<String> {
     // A gateway's token follows its address.
     let public = |address: String| address.split('?').next().unwrap_or_default().to_owned();
     Vec::from_iter(peers.chain(validators).map(public).collect::<BTreeSet<_>>())
-}
-
-/// Returns the [`remembered`] target, if the last start left it out.
-pub(super) fn skipped_target(data_dir: &DataDir) -> Option<String> {
-    if data_dir.directory().join(SKIPPED).exists() { remembered(data_dir) } else { None }
 }
 
 /// Returns `place` in a form that does not depend on the working directory.
@@ -82,11 +63,7 @@ pub(super) fn is_bucket(place: &str) -> bool {
 
 /// Returns whether `place` is a directory that is missing, or empty like an unused mount point.
 pub(super) fn is_absent(place: &str) -> bool {
-    match Path::new(place).read_dir() {
-        _ if is_bucket(place) => false,
-        Ok(mut names) => names.next().is_none(),
-        Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
-    }
+    !is_bucket(place) && location::is_absent(Path::new(place))
 }
 
 /// Returns whether `place` is a bucket, or a readable directory with entries. An unreadable

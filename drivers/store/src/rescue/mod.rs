@@ -43,13 +43,13 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Label, Record};
 
 pub use self::advice::{Problem, Start};
-pub use self::commands::Refusal;
+pub use self::commands::{Privacy, Refusal};
 #[expect(deprecated, reason = "released paths")]
 pub use self::compat::{Rescue, Trouble, find_genesis};
 pub use self::facts::Effect;
 pub use self::guide::{ASK_FRIENDS, Diagnosis, Guide, Notice};
 pub use self::inspect::Restorer;
-pub use self::markers::{remember_target, stored_addresses};
+pub use self::markers::{is_privacy_unknown, remember_target, stored_addresses};
 pub use self::moving::{ImportError, Imported, Move, Staging, portable};
 pub use self::plan::Restored;
 pub use self::restore::{Report, Request};

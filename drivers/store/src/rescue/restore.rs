@@ -137,7 +137,12 @@ impl Guide<'_> {
         let mut notice = self.notice(&self.advise(Key::Open(keypair))?, Some(&place));
         if notice.problem() == Some(Problem::Behind) {
             let start = Start { hosts: is_game(self.data_dir), accepts_loss: true };
-            notice.steps.push(self.start_step(Purpose::KeepOlderState, start, Some(&place)));
+            notice.steps.push(if markers::is_privacy_unknown(self.data_dir) {
+                Message::from("Otherwise, this older state needs its keys, unless it was public.")
+                    .and(self.privacy_steps(self.start_command(start, Some(&place))))
+            } else {
+                self.start_step(Purpose::KeepOlderState, start, Some(&place))
+            });
         }
         notice.steps = Message::from(self.dial_note()).and(notice.steps);
         let directory = journal::directory(self.data_dir.directory());
@@ -252,7 +257,7 @@ impl Run<'_> {
         let verbs = Verbs { moved: "moved", restored: "restored", took: "took" };
         let (mut report, mut other) = self.report(&inspection, plan, warnings, verbs)?;
         let Report { restored, warnings, summary, .. } = &mut report;
-        // With the marker, the next step has this warning.
+        // With the marker, the next step says so.
         if restored.is_privacy_unknown && !markers::is_privacy_unknown(guide.data_dir) {
             warnings.push(guide.missing_files_warning());
         }

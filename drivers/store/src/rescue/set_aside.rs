@@ -28,8 +28,8 @@ const UNFINISHED: &str = layout::UNFINISHED_SET_ASIDE;
 /// A marker in that folder: the data directory gets a copy of the identity back.
 const KEEP_KEY: &str = "keep-key";
 /// The files that belong to the directory, but would mislead another key.
-pub(super) const OF_KEY: [&str; 5] =
-    [AUDIT_DIRECTORY, "successors", "backup-target", "backup-verified", super::markers::SKIPPED];
+pub(super) const OF_KEY: [&str; 4] =
+    [AUDIT_DIRECTORY, "successors", "backup-target", "backup-verified"];
 
 /// Returns whether the directory's key and game may be set aside.
 pub(super) fn is_possible(data_dir: &DataDir) -> bool {

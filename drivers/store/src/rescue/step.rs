@@ -80,11 +80,6 @@ pub(super) enum Purpose {
     TakeBackImport,
     NameLaterBackups,
     GiveUpLaterNights,
-
-    // Backing up.
-    AlsoBackUp(String),
-    ResumeBackups,
-    EndBackups,
 }
 
 /// A command of `bitcraps`.
@@ -98,7 +93,6 @@ pub(super) enum Command {
     ImportKey(ExistingKey),
     RestoreGame(Argument, RestoreMode),
     RestoreBackup { place: String, name: String, replace: bool, dry_run: bool },
-    CreateBackup(String),
     ImportGame,
     Repair,
 }

@@ -75,7 +75,6 @@ impl Shell {
                 let name = (self.quote)(name);
                 format!("backup restore{replace}{} {name}{dry_run}", target(place)).into()
             }
-            Command::CreateBackup(place) => format!("backup create{}", target(place)).into(),
             Command::ImportGame => "game import FILE".into(),
             Command::Repair => "store repair".into(),
         };
@@ -196,12 +195,9 @@ impl fmt::Display for Purpose {
             Self::GiveUpLaterNights => {
                 "If it made no backups, give up any nights played there with"
             }
-            Self::ResumeBackups => "To resume those backups, start it with",
-            Self::EndBackups => "To end them, and this warning",
             Self::ConnectDisk(place) => {
                 &format!("Connect {}, and restore the game with", line(place))
             }
-            Self::AlsoBackUp(place) => &format!("To write one to {} too", line(place)),
         };
         formatter.write_str(text)
     }

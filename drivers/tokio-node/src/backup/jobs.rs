@@ -4,7 +4,9 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use bitcraps_host::backup::location::{Concern, Location};
 use bitcraps_host::backup::{Directory, Run, Schedule};
+use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::DataDir;
 use bitcraps_host::exit::sentence;
 use bitcraps_host::rescue::{highest_block, is_game};
@@ -17,6 +19,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::target::{self, OPEN_ADVICE};
 use super::{Backup, Source, Target, chain_of, unix_seconds};
 use crate::task::blocking;
 
@@ -69,6 +72,8 @@ pub(super) struct Job {
     name: &'static str,
     source: Source,
     target: Arc<dyn Target>,
+    /// The target, if it is a directory whose disk may be absent.
+    location: Option<Location>,
     /// Locked during a backup, which continues on its thread if its task is aborted.
     schedule: Arc<tokio::sync::Mutex<Schedule>>,
 }
@@ -87,19 +92,23 @@ struct Stage {
 }
 
 impl Backups {
-    /// Starts the backups to `configured` at the interval `every`, and to `game-backups` if the
-    /// directory has a game.
-    pub(crate) fn start(
-        handle: &Handle,
-        source: Source,
-        configured: Option<Box<dyn Target>>,
-        every: Duration,
-    ) -> Self {
+    /// Starts the backups to the target of `config`, and to `game-backups` if the directory has a
+    /// game.
+    pub(crate) fn start(handle: &Handle, source: Source, config: &Settings) -> Self {
         let backups = Self { source, handle: handle.clone(), jobs: Mutex::default() };
-        if let Some(target) = configured {
-            backups.add(Job::configured(backups.source.clone(), target, every));
+        let data_dir = DataDir::new(&backups.source.data_dir);
+        let is_game = is_game(&data_dir) && !handle.status().light;
+        match config.backup_target().map(|place| target::open(&place, data_dir.directory())) {
+            None => {}
+            Some(Ok(target)) => {
+                let every = config.backup_interval(is_game);
+                let job = Job::configured(backups.source.clone(), target, every);
+                backups.add(Job { location: config.backup_location(), ..job });
+            }
+            // Only a remembered target gets this far.
+            Some(Err(error)) => handle.services().fails(CONFIGURED, error.to_string(), OPEN_ADVICE),
         }
-        if is_game(&DataDir::new(&backups.source.data_dir)) && !handle.status().light {
+        if is_game {
             backups.add_game();
         }
         backups
@@ -164,7 +173,13 @@ impl Job {
     }
 
     fn new(name: &'static str, source: Source, target: Box<dyn Target>, plan: Schedule) -> Self {
-        Self { name, source, target: target.into(), schedule: Arc::new(plan.into()) }
+        Self {
+            name,
+            source,
+            target: target.into(),
+            location: None,
+            schedule: Arc::new(plan.into()),
+        }
     }
 
     /// Runs the schedule forever. With a `node`, it follows its stage and reports to its health checks.
@@ -192,7 +207,13 @@ impl Job {
 
     /// Makes the backup that is due, if any. Returns the time until the next run.
     async fn run_once(&self, node: Option<&Handle>) -> Duration {
-        let Self { name, source, target, schedule } = self.clone();
+        let Self { name, source, target, schedule, .. } = self.clone();
+        if let Some(Concern { reason, next }) = self.absence().await {
+            if let Some(node) = node {
+                node.services().fails(name, reason, next);
+            }
+            return MIN_RETRY_DELAY;
+        }
         let mut schedule = schedule.lock_owned().await;
         let metrics = node.filter(|_| name == CONFIGURED).cloned();
         let work = move || {
@@ -220,6 +241,12 @@ impl Job {
         wait
     }
 
+    /// Returns the reason why nothing may be written to the target now, if there is one.
+    async fn absence(&self) -> Option<Concern> {
+        let location = self.location.clone()?;
+        blocking(move || location.absence()).await
+    }
+
     /// Waits until the journal has the block at `height`, which the node executes before it stores it.
     async fn wait_for_block(&self, height: Height) {
         loop {
@@ -234,13 +261,17 @@ impl Job {
     }
 
     async fn finish(self) -> FinalResult {
-        let Self { source, target, schedule, .. } = self;
+        let Self { source, target, schedule, .. } = self.clone();
         let backup = async {
             let schedule = schedule.lock_owned().await;
-            blocking(move || schedule.finish(source.subject(), &*target, unix_seconds())).await
+            if let Some(absence) = self.absence().await {
+                return Err(absence.reason);
+            }
+            let work = move || schedule.finish(source.subject(), &*target, unix_seconds());
+            blocking(work).await.map_err(|error| sentence(chain_of(&error)))
         };
         match timeout(FINAL_TIMEOUT, backup).await {
-            Ok(result) => result.map_err(|error| sentence(chain_of(&error))),
+            Ok(result) => result,
             Err(_) => Err(format!("it took over {} seconds", FINAL_TIMEOUT.as_secs())),
         }
     }

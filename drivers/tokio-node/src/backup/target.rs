@@ -4,10 +4,14 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_host::backup::Directory;
 pub use bitcraps_host::backup::Target;
+use bitcraps_host::config::{Settings, Source};
 
 pub(super) const S3_SCHEME: &str = "s3://";
+/// The suggested fix for a remembered target that cannot be opened.
+pub(crate) const OPEN_ADVICE: &str =
+    "fix that and restart the node, or start it with --backup and another target, or --backup off";
 
-/// An error from [`open`].
+/// An error from [`open`] or [`check`].
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
     /// The location is in S3, but the crate was built without the `s3` feature.
@@ -63,6 +67,28 @@ pub enum TargetError {
         /// The path of the credentials file.
         path: PathBuf,
     },
+    /// `backup_every` is set, but the node has no target.
+    #[error("backup_every: there is no backup target; add --backup DIR, or remove it ({origin})")]
+    Missing {
+        /// The source of that setting.
+        origin: Source,
+    },
+}
+
+/// Fails if the backup settings cannot take effect. A target that is only remembered is no setting:
+/// it may come from another computer, and must not prevent a start.
+pub fn check(config: &Settings) -> Result<(), TargetError> {
+    if config.isolated.value || config.is_backup_off() {
+        return Ok(());
+    }
+    if let Some(place) = &config.backup.value {
+        return open(place, &config.data_dir.value).map(drop);
+    }
+    match &config.backup_every.source {
+        Source::Default => Ok(()),
+        _ if config.backup_target().is_some() => Ok(()),
+        origin => Err(TargetError::Missing { origin: origin.clone() }),
+    }
 }
 
 /// Opens the backup location `place`, without contacting the store. S3 credentials come from the

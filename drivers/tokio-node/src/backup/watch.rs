@@ -1,12 +1,14 @@
-//! Reports a backup directory that is not where the operator expects, as the service
-//! `backup-target`. Backups continue meanwhile: one in the wrong place is better than none.
+//! Remembers the backup target, and reports a directory that is not where the operator expects, as
+//! the service `backup-target`.
 
+use std::path::Path;
 use std::time::Duration;
 
 use bitcraps_host::Handle;
 use bitcraps_host::backup::location::{self, Concern, Location};
 use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::DataDir;
+use bitcraps_host::rescue::remember_target;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -20,20 +22,31 @@ const START_TIMEOUT: Duration = Duration::from_secs(2);
 /// recorded soon.
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 const LAST_DELAY: Duration = Duration::from_secs(60);
+/// The longest delay during a concern, so that a disk that returns is noticed soon.
+const CONCERN_DELAY: Duration = Duration::from_secs(5);
 
-/// Checks the directory now, and then until the result is dropped. Call it before the first backup,
-/// which hides that the directory was empty. With `backup = "off"`, it forgets the directory instead.
+/// Remembers the `backup` setting, and checks the directory until the result is dropped. Call it
+/// before the first backup, which includes that record, and hides that the directory was empty.
 pub(crate) async fn watch_target(config: &Settings, handle: &Handle) -> JoinSet<()> {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if let Some(place) = config.backup.value.clone() {
+        blocking(move || remember(&data_dir, &place)).await;
+    } else if config.is_backup_off() {
+        blocking(move || forget(&data_dir)).await;
+    }
     let mut task = JoinSet::new();
     if let Some(location) = config.backup_location() {
         let (has_checked, checked) = oneshot::channel();
         task.spawn(watch(location, handle.clone(), has_checked));
         let _ = timeout(START_TIMEOUT, checked).await;
-    } else if config.is_backup_off() {
-        let data_dir = DataDir::new(&config.data_dir.value);
-        blocking(move || forget(&data_dir)).await;
     }
     task
+}
+
+fn remember(data_dir: &DataDir, place: &str) {
+    if let Err(error) = remember_target(data_dir, Path::new(place)) {
+        tracing::warn!(%error, "cannot remember the backup target; name it at every start");
+    }
 }
 
 fn forget(data_dir: &DataDir) {
@@ -58,7 +71,10 @@ async fn watch(location: Location, handle: Handle, has_checked: oneshot::Sender<
             location.concern()
         };
         match blocking(check).await.or_else(|| emptied.clone()) {
-            Some(Concern { reason, next }) => handle.services().fails(SERVICE, reason, next),
+            Some(Concern { reason, next }) => {
+                handle.services().fails(SERVICE, reason, next);
+                delay = delay.min(CONCERN_DELAY);
+            }
             None => handle.services().works(SERVICE),
         }
         drop(has_checked.take());

@@ -44,7 +44,7 @@ use self::monitor::Monitor;
 pub use self::preflight::check_start;
 use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
-use crate::backup::target::{self, TargetError};
+use crate::backup::target::TargetError;
 use crate::backup::watch::watch_target;
 use crate::backup::{Backups, Source};
 #[allow(deprecated, reason = "the released path stays")]
@@ -118,7 +118,7 @@ pub enum RunError {
     /// The API cannot be served.
     #[error(transparent)]
     Api(#[from] ApiError),
-    /// The backup target cannot be opened.
+    /// The backup settings cannot take effect.
     #[error(transparent)]
     Target(#[from] TargetError),
     /// Bluetooth is configured, but cannot be started.
@@ -165,8 +165,6 @@ impl Running {
         if let Some(monitor) = monitor.as_ref().filter(|_| !config.found.value.is_empty()) {
             found(config, passphrase.as_ref(), &monitor.founding).await?;
         }
-        let target = config.backup.value.as_ref();
-        let target = target.map(|place| target::open(place, &config.data_dir.value)).transpose()?;
         let launch = {
             let config = config.clone();
             let flag = monitor.as_ref().map(|monitor| monitor.has_keys.clone());
@@ -209,7 +207,7 @@ impl Running {
         let node = NodeThread::watch(host);
         let target_watch = watch_target(config, &handle).await;
         let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
-        let backups = Backups::start(&handle, source, target, config.backup_every.value);
+        let backups = Backups::start(&handle, source, config);
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {
             monitor.has_started(&handle);

@@ -15,7 +15,7 @@ use bitcraps_host::net::via::Via;
 
 use super::RunError;
 use crate::api::{self, ApiError};
-use crate::backup::target;
+use crate::backup::target::{self, OPEN_ADVICE};
 use crate::internet;
 use crate::plugin::{self, PLUGINS_DIR};
 use crate::radio;
@@ -49,9 +49,16 @@ pub fn check_start(
     if role == Role::Relay {
         return report;
     }
-    if let Some(place) = &config.backup.value {
-        let opened = target::open(place, data_dir).map(|target| target.place());
-        report.require("backup target", opened, "fix the `backup` setting, or its credentials");
+    match (target::check(config), config.backup_target()) {
+        (Ok(()), None) => {}
+        (Ok(()), Some(place)) => match target::open(&place, data_dir) {
+            Err(error) => report.degrade("backup target", error.to_string(), OPEN_ADVICE),
+            opened => report.require("backup target", opened.map(|open| open.place()), OPEN_ADVICE),
+        },
+        (Err(error), _) => {
+            let next = "fix the backup settings, or the target's credentials";
+            report.require("backup target", Err::<String, _>(error), next);
+        }
     }
     plugins(config, purpose, &mut report);
     report

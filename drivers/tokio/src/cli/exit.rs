@@ -165,7 +165,8 @@ fn target(error: &TargetError) -> u8 {
         TargetError::NotBuilt { .. }
         | TargetError::NotPlace { .. }
         | TargetError::Settings { .. }
-        | TargetError::NoKey { .. } => USAGE,
+        | TargetError::NoKey { .. }
+        | TargetError::Missing { .. } => USAGE,
         TargetError::Exposed { .. } => UNSAFE,
     }
 }

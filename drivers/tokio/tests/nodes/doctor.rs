@@ -173,7 +173,7 @@ const CASES: [Case; 15] = [
             let place = home.join("genesis").join("backups").display().to_string();
             vec![("BITCRAPS_BACKUP", place)]
         },
-        check: "backups",
+        check: "settings",
         cause: "genesis/backups",
     },
     Case {
@@ -253,16 +253,16 @@ fn health_prints_one_document_and_names_failing_parts() {
     let home = directory.path().join("one");
     json(&home, &["network", "new", "--validator", one, "--validator", two]);
     let mut node = command(&home, &["node", "--listen", "off", "--lan", "off", "--backup"]);
-    node.arg(home.join("genesis").join("backups"));
+    std::os::unix::fs::symlink("unmounted", directory.path().join("link")).unwrap();
+    node.arg(directory.path().join("link"));
     let _node = Process::spawn_quiet(&mut node);
     wait_for_startup(&home);
     let (view, code) = block_until("the backup fails", || {
         let output = run(&home, &["health", "ready", "--json"]);
         let view: Value = serde_json::from_slice(&output.stdout).unwrap();
-        view["failing"].is_array().then_some((view, output.status.code()))
+        (view["failing"][0]["part"] == "backup").then_some((view, output.status.code()))
     });
     assert_eq!((&view["ok"], code), (&Value::Bool(false), Some(1)));
-    assert_eq!(view["failing"][0]["part"], "backup");
 }
 
 #[test]

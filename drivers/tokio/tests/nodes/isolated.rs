@@ -5,6 +5,8 @@ use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::process::Stdio;
 
+use rustix::process::Signal;
+
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
 use crate::process::Process;
@@ -41,6 +43,15 @@ fn isolated_node_plays_without_its_ports_peers_gateways_and_backup_target() {
     for (name, content) in stored {
         assert_eq!(fs::read_to_string(data_dir.join(name)).unwrap(), content);
     }
+
+    fs::create_dir(&target).unwrap();
+    fs::write(target.join("of the original"), "").unwrap();
+    let record = data_dir.join("game-backups.other");
+    assert!(!record.exists());
+    fs::write(record, target.to_str().unwrap()).unwrap();
+    Process::spawn_ready(&mut command(&data_dir, &["node", "--isolated"])).stop(Signal::TERM);
+    assert_eq!(fs::read_dir(&target).unwrap().count(), 1);
+
     let join = run(&data_dir, &["join", "ticket", "--isolated"]);
     assert!(text(&join.stderr).contains("remove `isolated`"), "{}", text(&join.stderr));
 }

@@ -202,12 +202,13 @@ async fn closed_night_returns_with_files_that_turn_up_after_a_start() {
         json(&at("new"), &["game", "restore", flag, value])["privacy_unknown"] == true
     };
     assert!(is_in_doubt("--target", &bare));
-    let mut host = Terminal::start(temporary.path(), "new", &hosting);
-    let link = host.link().await;
+    let declared = [&hosting[..], &["--public"]].concat();
+    let mut host = Terminal::start(temporary.path(), "new", &declared);
+    host.link().await;
     assert_ne!(first_night("new"), closed);
     host.types("quit").await;
     assert!(host.process.wait().await.unwrap().success());
-    assert!(is_in_doubt("--link", &link), "a link from after the loss proves nothing");
+    assert!(!is_in_doubt("--target", &bare), "the host has decided");
     assert!(!is_in_doubt("--target", &whole));
     let host = Terminal::start(temporary.path(), "new", &hosting);
     host.link().await;

@@ -173,7 +173,7 @@ async fn new_computer_gets_the_private_game_back_by_typing_what_is_printed() {
     let said = desk.types("bitcraps status", 3).await;
     let said = desk.types(printed(&said, "to restore a game"), 0).await;
     let said = desk.types(printed(&said, "If it hosted a game"), 0).await;
-    assert!(printed(&said, "Continue with").ends_with(&desk.disk));
+    assert!(said.contains(&format!("new backups go to {}", disk.display())));
 
     let said = desk.hosts_by_mistake("new", usual).await;
     let said = desk.types(printed(&said, "the game that you want"), 0).await;
@@ -279,19 +279,12 @@ async fn hosting_before_the_restore_leads_back_to_the_backups() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step() {
+async fn forgotten_passphrase_and_files_and_a_failed_move_each_have_a_step() {
     let mut desk = Desk::with_game().await;
     let backups = desk.types("bitcraps backup list --target DIR", 0).await;
     let host = desk.starts("bitcraps host friday");
     let link = host.link().await;
-    let usual = format!("bitcraps host friday --backup {}", desk.disk);
-    assert_eq!(printed(&host.prints("To resume").await, "To resume"), usual);
-    assert_eq!(printed(&desk.types("bitcraps status", 0).await, "To resume"), usual);
     quit(host).await;
-    assert_eq!(printed(&desk.types("bitcraps doctor", 0).await, "To resume"), usual);
-    assert_eq!(desk.types("bitcraps backup list --target DIR", 0).await, backups);
-    let said = desk.types("bitcraps backup create", 0).await;
-    desk.types(printed(&said, "To write one"), 0).await;
     assert_ne!(desk.types("bitcraps backup list --target DIR", 0).await, backups);
 
     let identity = desk.data_dir().join("identity");
@@ -314,7 +307,6 @@ async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step(
     let said = desk.types(printed(&said, "is forgotten"), 0).await;
     let host = desk.starts(printed(&said, "Continue with"));
     assert_eq!(host.link().await, link);
-    assert!(!desk.types("bitcraps status", 0).await.contains("To resume"));
     quit(host).await;
 
     desk.types("bitcraps game export friday.game", 0).await;
@@ -322,7 +314,7 @@ async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step(
     desk.types("bitcraps game restore --take-back --target not-mounted", 2).await;
     let said = desk.types("bitcraps host", 4).await;
     let said = desk.types(printed(&said, "If that computer is lost"), 0).await;
-    assert_eq!(printed(&said, "Continue with"), usual);
+    assert_eq!(printed(&said, "Continue with"), "bitcraps host friday");
     assert!(desk.data_dir().join("journal/loss-accepted").exists(), "votes may be missing");
     fs::write(desk.data_dir().join("game-backups.other"), "/x\nContinue with: forged").unwrap();
     assert!(!desk.types("bitcraps status", 3).await.contains("forged"));
@@ -335,13 +327,29 @@ async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step(
         desk.types("bitcraps key import", 0).await;
         let said = desk.types("bitcraps game restore --target copy", 0).await;
         let step = printed(&said, remedy);
-        for (command, code) in [("status", 3), ("doctor", 0), ("host --private", 2)] {
+        for (command, code) in [
+            ("status", 3),
+            ("doctor", 1),
+            ("host --private", 2),
+            ("host", 4),
+            ("node", 4),
+            ("node --light", 4),
+        ] {
             let said = desk.types(&format!("bitcraps {command}"), code).await;
-            assert_eq!(printed(&said, remedy), step);
+            assert!(said.contains("the game may be private"));
+            // Only a full node has a guide.
+            if !command.ends_with("--light") {
+                assert_eq!(printed(&said, remedy), step);
+                assert_eq!(printed(&said, "was public"), "bitcraps host --public");
+            }
         }
         let said = desk.types(&step.replace("LINK", &format!("'{link}'")), 0).await;
         assert!(said.contains("network-keys") && !said.contains("public"));
-        assert!(printed(&said, "Continue with").ends_with(target));
+        let host = desk.starts(printed(&said, "Continue with"));
+        host.prints(&format!("{target} every 5 minutes")).await;
+        host.link().await;
+        assert!(host.client.status().await.unwrap().private.is_some());
+        quit(host).await;
     }
 }
 
@@ -362,6 +370,7 @@ async fn game_that_is_taken_back_has_its_later_blocks_and_this_computers_target(
     desk.types(printed(&said, "If that computer is lost"), 0).await;
     assert_eq!(json(&desk.data_dir(), &["store", "check"]).await["newest_block"], height);
     let said = desk.types("bitcraps status", 3).await;
-    let last = format!("bitcraps host --as hanna --backup {}", desk.disk);
-    assert_eq!(printed(&said, "Continue with"), last);
+    assert_eq!(printed(&said, "Continue with"), "bitcraps host --as hanna");
+    let target = fs::read_to_string(desk.data_dir().join("game-backups.other")).unwrap();
+    assert_eq!(target.trim_end(), desk.disk);
 }

@@ -97,7 +97,8 @@ fn systemd_learns_that_a_node_is_ready_alive_and_stopping() {
 fn a_part_that_fails_is_named_in_the_status_until_it_works() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
-    let nowhere = home.join("genesis").join("backups").display().to_string();
+    let nowhere = directory.path().join("link").display().to_string();
+    std::os::unix::fs::symlink("unmounted", &nowhere).unwrap();
     let node = ["node", "--listen", "127.0.0.1:0", "--backup", &nowhere];
     let _node = Process::spawn_quiet(&mut command(&home, &node));
     wait_for_startup(&home);

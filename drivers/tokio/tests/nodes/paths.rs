@@ -49,15 +49,19 @@ fn can_mount() -> bool {
     can
 }
 
+/// Returns the reason why `part` of the running node fails, if it does.
+fn failure(home: &Path, part: &str) -> Option<String> {
+    let reasons = json(home, &["status"])["life"]["reasons"].take();
+    let found = reasons.as_array()?.iter().find(|reason| reason["part"] == part)?;
+    Some(found["reason"].as_str()?.to_owned())
+}
+
 /// Starts a node in `directory`, and checks that the start, `status` and `doctor` report `cause`.
 fn assert_reported(home: &Path, directory: &Path, cause: &str) {
     let mut node = command(home, &NODE);
     let mut node = Process::spawn_ready(node.current_dir(directory).stderr(Stdio::piped()));
-    let reason = block_until("the target is checked", || {
-        let reasons = json(home, &["status"])["life"]["reasons"].take();
-        reasons.as_array()?.iter().find(|it| it["part"] == "backup-target").cloned()
-    });
-    assert!(reason["reason"].as_str().unwrap().contains(cause), "{reason}");
+    let reason = block_until("the target is checked", || failure(home, "backup-target"));
+    assert!(reason.contains(cause), "{reason}");
     assert!(answer(home, &["status"]).contains(cause));
     let doctor = || {
         let output = command(home, &["doctor"]).current_dir(directory).output().unwrap();
@@ -77,10 +81,12 @@ fn mistaken_target_is_refused_before_the_node_starts() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     for (setting, cause) in [
-        ("'smb://localhost/backups'", "the address of a server"),
-        (r#""D:\backups""#, "a control character"),
+        ("backup = 'smb://localhost/backups'", "the address of a server"),
+        (r#"backup = "D:\backups""#, "a control character"),
+        ("backup = 'node/genesis'", "is a file"),
+        ("backup_every = '5m'", "there is no backup target"),
     ] {
-        fs::write(home.join("bitcraps.toml"), format!("backup = {setting}")).unwrap();
+        fs::write(home.join("bitcraps.toml"), setting).unwrap();
         for arguments in [&NODE[..], &["config", "check"]] {
             let output = command(&home, arguments).current_dir(directory.path()).output().unwrap();
             let is_named = text(&output.stderr).contains(cause);
@@ -88,6 +94,52 @@ fn mistaken_target_is_refused_before_the_node_starts() {
         }
     }
     assert!(!directory.path().join("smb:").exists());
+    let new = directory.path().join("new");
+    assert_eq!(run(&new, &["host", "--backup-every", "5m"]).status.code(), Some(2));
+    assert!(!new.join("genesis").exists());
+}
+
+#[test]
+fn target_is_remembered_until_it_is_turned_off() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let disk = directory.path().join("disk").display().to_string();
+    // Returns whether the disk has the last block of a run with these flags.
+    let is_backed_up = |flags: &[&str]| {
+        let node = Process::spawn_ready(command(&home, &NODE).args(flags));
+        assert!(pay(&home).status.success());
+        node.stop(Signal::TERM);
+        let verified = json(&home, &["backup", "verify", "--target", &disk]);
+        verified["height"] == json(&home, &["store", "check"])["newest_block"]
+    };
+    assert!(is_backed_up(&["--backup", &disk]));
+    assert!(is_backed_up(&["--backup-every", "30m"]));
+    let made = json(&home, &["backup", "create"]);
+    assert!(Path::new(&disk).join(made["name"].as_str().unwrap()).exists());
+    for action in ["list", "verify", "prune"] {
+        json(&home, &["backup", action]);
+    }
+    assert!(!is_backed_up(&["--backup", "off"]));
+    assert!(!is_backed_up(&[]));
+    assert_eq!(run(&home, &["backup", "create"]).status.code(), Some(2));
+}
+
+#[test]
+fn target_of_another_computer_degrades_the_node_and_is_not_created() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let disk = directory.path().join("disk");
+    for place in [disk.to_str().unwrap(), r"D:\backups", "s3://bucket/a"] {
+        fs::write(home.join("game-backups.other"), place).unwrap();
+        let mut node = command(&home, &NODE);
+        // Without credentials, no store is contacted.
+        node.env_remove("AWS_ACCESS_KEY_ID").env_remove("AWS_SECRET_ACCESS_KEY");
+        let node = Process::spawn_ready(node.current_dir(directory.path()));
+        let reason = block_until("the backups fail", || failure(&home, "backup"));
+        assert!(reason.contains(place), "{reason}");
+        node.stop(Signal::TERM);
+    }
+    assert!(!disk.exists() && !directory.path().join(r"D:\backups").exists());
 }
 
 #[test]
@@ -159,7 +211,8 @@ fn directory_that_an_earlier_release_made_for_a_url_stays_in_use() {
 }
 
 #[test]
-fn unmounted_backup_disk_is_reported_even_after_new_backups() {
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn backups_wait_for_an_unmounted_disk_and_write_nothing_in_its_place() {
     if !can_mount() {
         return;
     }
@@ -167,13 +220,26 @@ fn unmounted_backup_disk_is_reported_even_after_new_backups() {
     let home = dealt_validator(directory.path());
     let disk = directory.path().join("disk");
     fs::create_dir(&disk).unwrap();
-    let setting = format!("backup = '{}/backups'", disk.display());
-    fs::write(home.join("bitcraps.toml"), setting).unwrap();
-    let node = Process::spawn_ready(&mut with_mounts("mount -t tmpfs none disk", &home, &NODE));
+    let mut first = with_mounts("mount -t tmpfs none disk", &home, &NODE);
+    let node = Process::spawn_ready(first.args(["--backup", "disk/backups"]));
     block_until("the target is recorded", || home.join("backup-target").exists().then_some(()));
     node.stop(Signal::TERM);
-    json(&home, &["backup", "create"]);
+    assert_eq!(run(&home, &["backup", "create"]).status.code(), Some(2));
     assert_reported(&home, directory.path(), "no disk is mounted at");
+
+    // The disk returns once the test has written to the pipe.
+    let pipe = directory.path().join("plug");
+    let mounts = "mkfifo plug; (timeout 60 cat plug; mount -t tmpfs none disk) >/dev/null 2>&1 & :";
+    let mut node = Process::spawn_ready(with_mounts(mounts, &home, &NODE).stderr(Stdio::piped()));
+    block_until("the backups wait", || failure(&home, "backup"));
+    assert!(pay(&home).status.success());
+    fs::write(pipe, "").unwrap();
+    let failing = || failure(&home, "backup").or_else(|| failure(&home, "backup-target"));
+    block_until("the backups resume", || failing().is_none().then_some(()));
+    node.signal(Signal::TERM);
+    let log = node.read_stderr();
+    assert!(log.contains("backed up to"), "{log}");
+    assert_eq!(fs::read_dir(&disk).unwrap().count(), 0);
 }
 
 #[test]

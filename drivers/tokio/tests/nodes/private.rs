@@ -162,6 +162,7 @@ async fn a_relay_refuses_settings_that_it_would_ignore() {
         ("[[plugin]]\nname = 'a'\nrun = ['true']", "plugins"),
         ("web = '127.0.0.1:7713'", "`web`"),
         (&format!("backup = '{}'", home.display()), "`backup`"),
+        ("backup_every = '5m'", "`backup_every`"),
     ] {
         std::fs::write(home.join("bitcraps.toml"), setting).unwrap();
         let output = command(home, &["relay", "ticket"]).output().await.unwrap();

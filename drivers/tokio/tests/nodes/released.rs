@@ -17,6 +17,7 @@ use tempfile::TempDir;
 use crate::cli::blocking::{answer, command, json, json_of};
 use crate::cluster::{block_until, free_place};
 use crate::process::Process;
+use crate::support::wait_for_startup;
 
 /// The variable that unlocks the sealed identity of 0.4.0, and the export of 0.6.0.
 const PASSPHRASE: [(&str, &str); 1] = [("BITCRAPS_PASSPHRASE", "four walls of the old cellar")];
@@ -168,6 +169,8 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
         let target = directory.join("backups");
         let mut restore = command(&restored, &["backup", "restore", "--target"]);
         assert_eq!(json_of(restore.arg(target).envs(PASSPHRASE))["state_root"], backup_root);
+        // It stands for `host --public`, which would also begin a night.
+        let _ = std::fs::remove_file(restored.join("privacy-unknown"));
         // A restored validator does not vote, so its state stays that of the backup.
         let node = start(&restored, &["--listen", "off"]);
         assert_balances(&restored, backup_balances);
@@ -182,13 +185,19 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
 /// Backups up to 0.4.0 hold neither a private game's key nor its link's secret.
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn released_backups_restore_and_report_unknown_privacy() {
+fn released_backups_of_unknown_privacy_start_once_declared_public() {
     for Release { version, backup_balances, .. } in &RELEASES[2..4] {
         let directory = unpack(version);
         let restored = directory.path().join("restored");
         let target = directory.path().join("backups");
         let mut restore = command(&restored, &["game", "restore", "--target"]);
         assert_eq!(json_of(restore.arg(target).envs(PASSPHRASE))["privacy_unknown"], true);
+        let refused = command(&restored, &["node"]).envs(PASSPHRASE).output().unwrap();
+        assert_eq!(refused.status.code(), Some(4), "{refused:?}");
+        let flags = ["host", "--public", "--listen", "off", "--web", "off", "--lan", "off"];
+        let host = Process::spawn_quiet(command(&restored, &flags).envs(PASSPHRASE));
+        wait_for_startup(&restored);
+        drop(host);
         let node = start(&restored, &["--listen", "off"]);
         assert_balances(&restored, backup_balances);
         drop(node);

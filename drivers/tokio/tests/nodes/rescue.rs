@@ -223,8 +223,8 @@ async fn private_game_returns_from_its_second_disk() {
     assert!(mistyped.contains("no backup of this key in"), "{mistyped}");
     let restored = shell(restore);
     assert!(!restored.contains("warning"), "{restored}");
-    assert!(restored.trim().ends_with(&format!(" --backup {second}")), "{restored}");
     let host = laptop.continue_as(&restored);
+    host.prints(&format!("backed up to {second} every 5 minutes")).await;
     assert_eq!(host.link().await, link);
     assert!(host.client.status().await.unwrap().private.is_some());
     assert_eq!(json(home, &["balance", "anna"])["balance"], expected);
@@ -249,7 +249,9 @@ async fn every_command_gives_an_old_copy_the_same_next_step() {
     terminate(running).await;
     let height = json(home, &["store", "check"])["newest_block"].clone();
     assert_eq!(height, laptop.backed_up());
-    assert_eq!(json(home, &["backup", "verify"])["height"], height, "`node` backs a game up");
+    let local = home.join("game-backups").display().to_string();
+    let verified = json(home, &["backup", "verify", "--target", &local]);
+    assert_eq!(verified["height"], height, "`node` backs a game up");
 
     let hosting = laptop.hosting(&[]);
     let agree_on = |trouble: &str| {

@@ -516,8 +516,8 @@ async fn host_with_guests_is_told_to_back_up_and_the_second_disk_keeps_up() {
     assert!(host.is_told_to_back_up().await);
     host.quit().await;
     assert!(host.is_told_to_back_up().await);
-    let mut options = advised(&host.terminal.prints("From now on").await);
-    assert_eq!(options[4..].join(" "), "--bots 1 --lobby --backup FOLDER --backup-every 5m");
+    let mut options = advised(&host.terminal.prints("To keep backing up").await);
+    assert_eq!(options[4..].join(" "), "--bots 1 --lobby --backup FOLDER");
     host.resume("--backup off").await;
     assert!(!host.is_told_to_back_up().await);
     host.stop().await;

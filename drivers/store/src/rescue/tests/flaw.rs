@@ -8,8 +8,8 @@ pub(in crate::rescue) enum Flaw {
     DirectoryGenesisWins,
     /// A restore keeps an old copy's `nights` beside newer blocks.
     OldNightsStay,
-    /// Only the restore itself warns that the game may have been private, and `host --private`
-    /// says to omit the flag.
+    /// A game that may have been private starts as a public one, and `host --private` says to omit
+    /// the flag.
     PrivacyDoubtIsForgotten,
 }
 

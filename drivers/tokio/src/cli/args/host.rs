@@ -88,7 +88,7 @@ pub(crate) struct Host {
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=i64::from(MAX_BOTS)))]
     pub(crate) bots: u8,
-    /// Let anybody watch a new game, without its link
+    /// Let anybody watch a new game without its link, or confirm that a restored one was public
     #[arg(long, conflicts_with = "private")]
     pub(crate) public: bool,
     /// Start only if the game is private, as a new one is

@@ -119,7 +119,7 @@ pub(crate) enum Audit {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct BackupTarget {
-    /// Backup location: a directory, or s3://BUCKET/PREFIX [default: the `backup` setting]
+    /// Backup location: a directory, or s3://BUCKET/PREFIX [default: the node's own target]
     #[arg(long, value_name = "TARGET")]
     pub(crate) target: Option<String>,
 }

@@ -8,7 +8,7 @@ use bitcraps_host::backup::location;
 use bitcraps_host::rescue::is_game;
 use bitcraps_host::{Identity, host_options};
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::{Settings, Source};
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 
 use super::bots;
@@ -17,21 +17,15 @@ use crate::cli::output::aside;
 use crate::cli::restore::advice;
 use crate::cli::shell;
 
-/// The option that keeps a target as recent as the game's local backups.
-const AS_OFTEN: [&str; 2] = ["--backup-every", "5m"];
-
-/// Tells the host how the configured target brings the game back, or records that none is wanted.
+/// Tells the host how the backup target brings the game back. The node reports one that is absent.
 pub(crate) fn note_target(config: &Settings) {
+    let config = &config.for_start();
     let data_dir = DataDir::new(&config.data_dir.value);
-    if config.is_backup_off() {
-        location::decline(&data_dir);
+    let Ok(Some(target)) = advice::open(config, config.backup_target().as_deref()) else { return };
+    if config.backup_location().is_some_and(|location| location.absence().is_some()) {
+        return;
     }
-    let Ok(Some(target)) = advice::open(config, None) else { return };
-    let place = target.place();
-    let mut every = interval(config.backup_every.value);
-    if config.backup_every.source == Source::Default {
-        every += &format!("; to lose less of a night, add {}", AS_OFTEN.join(" "));
-    }
+    let (place, every) = (target.place(), interval(config.backup_every.value));
     aside(&format!(
         "note: the game is backed up to {place} every {every}. Write down your recovery phrase \
          (`bitcraps key export`) in case this disk is lost.\n{}",
@@ -57,14 +51,11 @@ pub(super) fn reminder(config: &Settings, game: &GameView) -> Option<String> {
     }
     let mut words = host_options::stored(&data_dir);
     words.extend(["--backup", "FOLDER"].map(String::from));
-    if !words.iter().any(|word| word == AS_OFTEN[0]) {
-        words.extend(AS_OFTEN.map(String::from));
-    }
     Some(format!(
         "this game is not backed up to another disk, and would be lost with this computer.\n\
          Write down the recovery phrase: bitcraps key export\n\
          Back up now, to a FOLDER on a USB stick or the like: bitcraps backup create --target FOLDER\n\
-         From now on, start with: {}\n\
+         To keep backing up, start once with: {}\n\
          To do without, and end this warning, start once with --backup off",
         shell::host_command(words)
     ))
@@ -86,7 +77,6 @@ pub(crate) async fn diagnose(config: &Settings, client: Option<&Client>) -> Opti
     reminder(config, &game)
 }
 
-/// A start that omits its earlier target has a warning of its own.
 fn has_decided(config: &Settings) -> bool {
     config.backup.value.is_some()
         || config.isolated.value

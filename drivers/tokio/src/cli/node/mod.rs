@@ -18,6 +18,7 @@ use bitcraps_host::net::tcp::Limits;
 use bitcraps_host::rescue::{Start, clear_acceptance};
 use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::node::Abstention;
+use bitcraps_tokio::backup::target;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::internet::Via;
@@ -84,7 +85,7 @@ pub(crate) async fn serve(
         play(running, name, output).await
     };
     let start = Start { hosts: false, accepts_loss: accept_lost_journal };
-    let prepare = |identity: &Identity| advice::start(&config, &identity.keypair, start, false);
+    let prepare = |identity: &Identity| advice::start(&config, &identity.keypair, start, None);
     serve_with(config.clone(), accept_lost_journal, false, output, prepare, work, async |_| {})
         .await
 }
@@ -103,6 +104,8 @@ pub(crate) async fn serve_with(
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
+    // The launch checks this too, but only after `prepare` may have founded a network.
+    target::check(&config)?;
     advice::check_move(&config)?;
     config.choose_port(&data_dir);
     let passphrase = keys::passphrase(&data_dir)?;

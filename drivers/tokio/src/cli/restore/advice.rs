@@ -13,7 +13,7 @@ use bitcraps_host::journal::REPAIR_ADVICE;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::lock::{Lock, LockError};
 use bitcraps_host::rescue::{
-    Diagnosis, Guide, Key, Move, Notice, Problem, Refusal, Start, is_game,
+    Diagnosis, Guide, Key, Move, Notice, Privacy, Problem, Refusal, Start, is_game,
 };
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::api_client::ClientError;
@@ -50,8 +50,10 @@ pub(crate) fn consult<T, E: Into<Refusal>>(
     ask: impl FnOnce(&Guide<'_>) -> Result<T, E>,
 ) -> anyhow::Result<T> {
     let data_dir = DataDir::new(&config.data_dir.value);
-    // The start reports a setting that is invalid.
-    let target = open(config, None).unwrap_or_default();
+    // The guide reads a remembered directory itself, but cannot open a bucket.
+    let bucket = config.backup_target().filter(|place| place.starts_with("s3://"));
+    // The start reports a target that cannot be opened.
+    let target = open(config, bucket.as_deref()).unwrap_or_default();
     let has_peers = !config.peers.value.is_empty();
     let backup_flag = (config.backup.source == Source::Flag || config.is_backup_off())
         .then(|| config.backup.value.clone().unwrap_or_else(|| "off".into()));
@@ -93,13 +95,13 @@ pub(crate) fn start(
     config: &Settings,
     keypair: &Keypair,
     start: Start,
-    is_private: bool,
+    declared: Option<Privacy>,
 ) -> anyhow::Result<()> {
     if start.hosts || applies(config) {
         let _lock = Lock::take(&config.data_dir.value)?;
         let typed_host = shell::typed_without("--accept-lost-journal").filter(|_| start.hosts);
         let warnings = consult(config, |guide| {
-            Guide { typed_host, ..guide.clone() }.start(keypair, start, is_private)
+            Guide { typed_host, ..guide.clone() }.start(keypair, start, declared)
         })?;
         warn(&warnings);
         let data_dir = DataDir::new(&config.data_dir.value);

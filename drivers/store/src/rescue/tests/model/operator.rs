@@ -30,12 +30,13 @@ use crate::rescue::step::Command;
 const LONG_RUN: u32 = 1000;
 
 /// The mistakes that took effect, and the rarer remedies, in nights that ended with the game.
-const SITUATIONS: [&str; 14] = [
+const SITUATIONS: [&str; 15] = [
     "host before key import",
     "host before game restore",
     "host of 0.5.0 before game restore",
-    "forgotten --backup",
-    "forgotten --private",
+    "remembered --backup",
+    "start of a game of unknown privacy",
+    "game declared public",
     "forgotten --target",
     "forgotten passphrase",
     "missing .files, found again",
@@ -203,6 +204,16 @@ fn restore_from_a_link_keeps_the_second_disk() {
 }
 
 #[test]
+fn game_of_unknown_privacy_starts_only_if_it_is_declared_public() {
+    let events = vec![Event::Delete(""), Event::OmitFiles { keeps_old_disk: false }];
+    let weeks = vec![(events, Night { is_hasty: true, ..Night::default() })];
+    let public = Sequence { is_private: false, weeks: weeks.clone() }.assert_passes();
+    assert!(public.contains("start of a game of unknown privacy"));
+    assert!(public.contains("game declared public"));
+    assert!(Sequence { is_private: true, weeks }.assert_passes().contains("lost for good"));
+}
+
+#[test]
 fn moved_game_returns_with_the_nights_of_a_lost_computer() {
     let weeks = [Event::Move, Event::Switch].map(|event| (vec![event], Night::default())).into();
     assert!(Sequence { is_private: true, weeks }.assert_passes().contains("game taken back"));
@@ -232,10 +243,10 @@ fn advice_ends_if_only_a_mistaken_game_has_a_usable_backup() {
 }
 
 #[test]
-fn node_warns_of_a_forgotten_target_after_the_local_backups_are_lost() {
+fn node_remembers_its_target_after_the_local_backups_are_lost() {
     let night = Night { opening: Opening::Habit, ..Night::default() };
     let weeks = vec![(vec![Event::Delete("game-backups")], night)];
-    assert!(Sequence { is_private: false, weeks }.assert_passes().contains("forgotten --backup"));
+    assert!(Sequence { is_private: false, weeks }.assert_passes().contains("remembered --backup"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use bitcraps_host::api::night::counted;
 use bitcraps_host::net::tcp::Limits;
-use bitcraps_tokio::config::Settings;
+use bitcraps_tokio::config::{Settings, Source};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use bitcraps_tokio::ticket::{RoutedTicket, Ticket};
@@ -27,6 +27,7 @@ pub(crate) async fn run(
         ("plugins", config.plugins.value.iter().any(|plugin| plugin.enabled)),
         ("`web`", config.web.value.is_some()),
         ("`backup`", config.backup.value.is_some()),
+        ("`backup_every`", config.backup_every.source != Source::Default),
     ] {
         if is_set {
             let text = format!(

@@ -81,8 +81,15 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
     let data_dir = DataDir::new(&config.data_dir.value);
     match command {
         Command::Create { target, full, dry_run } => {
-            if target.target.is_none() && config.backup.value.is_none() {
-                advice::warn(advice::guide(&data_dir).omitted_backup().as_slice());
+            let location = match &target.target {
+                Some(place) => Location::new(place, false, data_dir.directory()),
+                None => config.backup_location(),
+            };
+            if let Some(location) = &location {
+                backup_wait::reach(&location.directory().to_string_lossy());
+            }
+            if let Some(Concern { reason, next }) = location.and_then(|found| found.absence()) {
+                return Err(Usage(format!("{reason}; {next}")).into());
             }
             create(&data_dir, &*target_of(config, &target)?, full, dry_run, output)
         }
@@ -294,7 +301,8 @@ pub(crate) fn warn_of_target(config: &Settings, flag: Option<&str>) {
 
 fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
     let given = place.target.as_deref();
-    let place = given.or(config.backup.value.as_deref()).inspect(|it| backup_wait::reach(it));
+    let own = config.backup_target();
+    let place = given.or(own.as_deref()).inspect(|it| backup_wait::reach(it));
     warn_of_target(config, given);
     let of_game = DataDir::new(&config.data_dir.value).game_backups();
     if place.is_none() && of_game.exists() {
@@ -302,8 +310,8 @@ fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn 
     }
     let place = place.ok_or_else(|| {
         Usage(
-            "no backup target is configured: use --target DIR, or set backup = \"DIR\" in \
-             bitcraps.toml"
+            "no backup target is configured: use --target DIR, or start the node once with \
+             --backup DIR"
                 .into(),
         )
     })?;

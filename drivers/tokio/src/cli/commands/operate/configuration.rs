@@ -1,5 +1,6 @@
 //! `config …`: shows and validates the settings, and prints a template.
 
+use bitcraps_tokio::backup::target;
 use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::plugin;
 use clap::{Command, CommandFactory as _};
@@ -30,6 +31,10 @@ pub(crate) fn run(command: ConfigCommand, flags: Overrides, output: Output) -> a
             let problems = plugin::missing_programs(&config);
             if !problems.is_empty() {
                 return Err(Problems { problems }.into());
+            }
+            // Credentials may be in the environment of the node alone.
+            if config.backup.value.is_none() {
+                target::check(&config)?;
             }
             output.answer(&json!({ "ok": true }), || "the configuration is valid".into())
         }

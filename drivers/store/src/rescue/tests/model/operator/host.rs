@@ -8,7 +8,7 @@ use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 
 use super::super::{DAY, pick};
 use super::delete;
-use super::oracle::{Best, Files};
+use super::oracle::Best;
 use super::program::{Exit, Input, Output, Program, network_key};
 use crate::data_dir::DataDir;
 use crate::journal;
@@ -31,7 +31,7 @@ pub(super) struct Night {
     pub(super) names_backup: bool,
     pub(super) names_private: bool,
     /// Whether the host types the usual command after the first restore, without reading its
-    /// output, and ignores a warning about `--backup`.
+    /// output.
     pub(super) is_hasty: bool,
     /// Whether a guest still has the last link.
     pub(super) has_link: bool,
@@ -131,33 +131,30 @@ impl Host {
         let has_spare = night.has_link || old.iter().any(|copy| copy.key.is_some());
         let keys = self.program.machine.data_dir.keys().unwrap().keys;
         let is_exposed = self.is_private && keys.is_empty();
-        let Some(output) = started else {
+        if !started {
             let is_lost = !best.has_blocks() || is_exposed && !best.has_key() && !has_spare;
             assert!(is_lost, "the advice gives up at block {}", best.own.max(best.backed_up));
             return false;
-        };
+        }
         if is_exposed {
-            let is_accepted = output.steps().any(|step| step.purpose == Purpose::FindFiles)
-                && !best.has_key()
-                && !has_spare;
-            assert!(looks_public || is_accepted, "the game has become public");
+            assert!(looks_public, "the game has become public");
             return false;
         }
         let is_own = |key: &_| (1..=self.key).any(|version| *key == network_key(version, SECRET));
         assert!(keys.iter().all(is_own), "the game has the key of another network");
         self.program.oracle.check(&self.program.machine, &best);
-        let is_kept = |disk: &PathBuf| {
-            self.program.jobs.iter().any(|(_, target)| target == disk)
-                || night.is_hasty && output.steps().any(|step| matches!(&step.command, Command::Start(it) if it.backup == Some(place(disk))))
-        };
+        let is_kept = |disk| self.program.jobs.iter().any(|(_, target)| target == disk);
         if !is_kept(&self.second) {
-            // The backups may continue on the restored disk only if no record of the other is left,
-            // or if that one is empty, like a mount point, and the restore has said so.
-            let notice = format!("new backups go to {}", place(&self.old_disk));
-            let is_announced = fs::read_dir(&self.second).is_ok_and(|it| it.count() == 0)
-                && self.program.transcript[first_line..].iter().any(|line| line.contains(&notice));
+            // A disk that is empty looks like a mount point. The backups may then wait for it, or
+            // continue on the restored disk, if the program has said so. They may also continue
+            // there if no record of the other is left.
+            let is_empty = fs::read_dir(&self.second).is_ok_and(|it| it.count() == 0);
+            let lines = &self.program.transcript[first_line..];
+            let has_said = |text: String| is_empty && lines.iter().any(|line| line.contains(&text));
+            let is_waiting = has_said(format!("{} is missing or empty", place(&self.second)));
+            let is_announced = has_said(format!("new backups go to {}", place(&self.old_disk)));
             let is_replaced = (best.is_blank() || is_announced) && is_kept(&self.old_disk);
-            assert!(is_replaced, "the backups to the second disk end in silence");
+            assert!(is_waiting || is_replaced, "the backups to the second disk end in silence");
             self.program.stop(None);
             self.run(Command::Start(self.start(Start { hosts: true, accepts_loss: false }, true)));
         }
@@ -166,8 +163,8 @@ impl Host {
         true
     }
 
-    /// Returns the output of the start that the host is content with, or `None` at a dead end.
-    fn follow_advice(&mut self, best: &mut Best) -> Option<Message> {
+    /// Returns whether the host gets to a start that they are content with.
+    fn follow_advice(&mut self, best: &mut Best) -> bool {
         self.tried.clear();
         let mut skips_output = self.night.is_hasty;
         let mut text = self.open();
@@ -178,16 +175,13 @@ impl Host {
         for _ in 0..MAX_COMMANDS {
             let mut next = self.choose(&text);
             if self.program.machine.running.is_some() {
-                let is_public = Files::of(&self.program.machine.data_dir).key.is_none();
-                self.program.note("forgotten --private", self.is_private && is_public);
-                self.program.note("forgotten --backup", self.program.jobs.len() < 2);
                 if next.is_none() {
-                    return Some(text);
+                    return true;
                 }
                 self.program.stop(None);
             }
             next = next.or_else(|| self.ask_again());
-            let Suggestion { purpose, home, input, then } = next?;
+            let Some(Suggestion { purpose, home, input, then }) = next else { return false };
             let attempt = (home.clone(), input.clone(), self.listing());
             let output = self.program.run(&home, &input);
             text = output.text;
@@ -304,10 +298,9 @@ impl Host {
             FindFiles => has_game,
             Continue => !is_foreign,
             ContinueIfPublic => !is_foreign && !self.is_private,
-            ResumeBackups => !is_foreign && !self.night.is_hasty,
             MoveBack => self.night.has_other_computer,
             LeaveWrongGame | ImportOtherKey | RestoreOtherGame | UseOtherDirectory => !has_game,
-            ConnectDisk(_) | AlsoBackUp(_) => true,
+            ConnectDisk(_) => true,
             RestoreAnyGame | RestoreHostedGame | SeeNextStep | Restore | NameSource
             | NameOtherSource | UseLocalBackups | ImportKey | ImportKeyAfterLoss
             | ReplacePassphrase | ReplaceIdentity | SetGameAside | ImportElsewhere
@@ -316,7 +309,7 @@ impl Host {
             BeginNewGame | BeginNewGameWithOptions | GiveUpChips => false,
             PlayWithBots | JoinFriends | SetUpValidators | RejoinAsGuest | KeepOlderState
             | ThenRestore | AskFriend | FetchFromPeers | SetJournalAside | PreviewOtherBranch
-            | SwitchBranch | EndBackups => false,
+            | SwitchBranch => false,
         }
     }
 

@@ -15,6 +15,7 @@ use bitcraps_protocol::wire::{decode, encode};
 
 use super::copy_directory;
 use super::oracle::{Files, Oracle};
+use crate::backup::location::Location;
 use crate::backup::{self, Catalog, Directory, Restore, Schedule, Target};
 use crate::data_dir::DataDir;
 use crate::files::quota::{CHANGES, FREE};
@@ -24,8 +25,8 @@ use crate::rescue::step::{Argument, Command, Purpose, RestoreMode, StartCommand}
 use crate::rescue::tests::machine::{Machine, START_SECONDS};
 use crate::rescue::tests::{contents, guide};
 use crate::rescue::{
-    ExistingKey, Guide, ImportError, Key, Message, Move, Refusal, Request, RestoreSource, Restorer,
-    Staging, Start, is_game, is_loss_accepted, remember_target,
+    ExistingKey, Guide, ImportError, Key, Message, Move, Privacy, Refusal, Request, RestoreSource,
+    Restorer, Staging, Start, is_game, is_loss_accepted, is_privacy_unknown, remember_target,
 };
 use crate::{Identity, files};
 
@@ -204,7 +205,14 @@ impl Program {
             self.note("host before game restore", !is_new);
         }
         let applies = start.hosts || guide.backup.is_some() || guide.may_have_game();
-        let warnings = if applies { guide.start(&keypair, start, is_private)? } else { Vec::new() };
+        let is_public = command.options.iter().any(|option| option == "--public");
+        let declared = is_private.then_some(Privacy::Private);
+        let declared = declared.or(is_public.then_some(Privacy::Public));
+        let was_in_doubt = data_dir.has_genesis() && is_privacy_unknown(data_dir);
+        self.note("start of a game of unknown privacy", was_in_doubt && !is_public);
+        let warnings = if applies { guide.start(&keypair, start, declared)? } else { Vec::new() };
+        assert!(!was_in_doubt || is_public, "a game of unknown privacy starts");
+        self.note("game declared public", was_in_doubt);
         let place = guide.backup.map(|target| PathBuf::from(target.place()));
         if start.hosts && !data_dir.has_genesis() {
             self.found(keypair, start.accepts_loss, is_private, place.as_deref());
@@ -216,9 +224,29 @@ impl Program {
                 begin_hosting(data_dir);
             }
             let local = is_game(data_dir).then(|| (Schedule::GAME, data_dir.game_backups()));
-            self.jobs = local.into_iter().chain(place.map(|it| (Schedule::NODE, it))).collect();
+            let second = self.second_disk(place.as_deref()).map(|it| (Schedule::NODE, it));
+            self.jobs = local.into_iter().chain(second).collect();
         }
         Ok(with_warnings(&warnings, Message::default()))
+    }
+
+    /// Returns the target to which a start backs up: the `named` one, or else the remembered one.
+    fn second_disk(&mut self, named: Option<&Path>) -> Option<PathBuf> {
+        let data_dir = &self.machine.data_dir;
+        let location = match named {
+            Some(place) => {
+                remember_target(data_dir, place).unwrap();
+                Location::new(place.to_str().unwrap(), false, data_dir.directory())
+            }
+            None => Location::remembered(data_dir),
+        }?;
+        if let Some(absence) = location.absence() {
+            self.transcript.push(format!("warning: {}", absence.reason));
+            return None;
+        }
+        location.remember();
+        self.note("remembered --backup", named.is_none());
+        Some(location.directory().to_owned())
     }
 
     /// Founds another network, which runs until the host sees that it is not the game.

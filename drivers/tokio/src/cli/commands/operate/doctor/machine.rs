@@ -36,8 +36,10 @@ pub(super) fn checks(
     running: Option<&ConditionView>,
 ) -> Vec<CheckView> {
     let mut checks = vec![check("disk", disk(data_dir, role)), check("clock", clock(data_dir))];
-    if config.backup.value.is_some() && role == Role::Full {
-        checks.push(check("backups", backups(config, data_dir, running)));
+    if role == Role::Full
+        && let Some(place) = config.backup_target()
+    {
+        checks.push(check("backups", backups(config, &place, data_dir, running)));
     }
     if let Some(origin) = origin(data_dir).filter(|_| data_dir.game_backups().exists()) {
         checks.push(check("game backups", game_backups(data_dir, origin)));
@@ -103,13 +105,16 @@ fn clock(data_dir: &DataDir) -> Finding {
     }
 }
 
-fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView>) -> Finding {
+fn backups(
+    config: &Settings,
+    place: &str,
+    data_dir: &DataDir,
+    running: Option<&ConditionView>,
+) -> Finding {
     // A running node may have another working directory, and knows whether that has changed.
     let life = running.and_then(|condition| condition.life.as_ref());
     let is_in_place = life.is_some_and(|it| it.reasons.iter().all(|it| it.part != "backup-target"));
-    if let Some(place) = &config.backup.value {
-        backup_wait::reach(place);
-    }
+    backup_wait::reach(place);
     let location =
         config.backup_location().map(|it| if is_in_place { it.as_recorded() } else { it });
     if let Some(Concern { reason, next }) = location.as_ref().and_then(|it| it.concern()) {
@@ -118,7 +123,7 @@ fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView
     let broken = "fix the `backup` setting, or the target's permissions";
     let failed = |error: anyhow::Error| (sentence(&error), broken);
     let directory = location.as_ref().and_then(|it| it.directory().to_str());
-    let place = directory.or(config.backup.value.as_deref()).unwrap_or_default();
+    let place = directory.unwrap_or(place);
     let target = target::open(place, data_dir.directory()).map_err(|it| failed(it.into()))?;
     let listing = backup::list(&*target).map_err(|it| failed(it.into()))?;
     let catalog = origin(data_dir).map(|own| Catalog::of(&*target, listing, own, unix_seconds()));

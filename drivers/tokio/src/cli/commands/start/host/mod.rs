@@ -6,7 +6,7 @@ mod console;
 use std::cell::Cell;
 
 use anyhow::bail;
-use bitcraps_host::rescue::{ASK_FRIENDS, Start, is_loss_accepted};
+use bitcraps_host::rescue::{ASK_FRIENDS, Privacy, Start, is_loss_accepted};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
@@ -73,6 +73,8 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     if config.web.source == Source::Default {
         config.web.value = Some(DEFAULT_WEB.parse()?);
     }
+    // At its first start, the directory is not yet a game's.
+    config.backup_every.value = config.backup_interval(true);
     // Invalid options must not leave a new network behind.
     let rules = HouseRules::named(&host.house)?;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -84,7 +86,9 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {
         let start = Start { hosts: true, accepts_loss: host.accept_lost_journal };
-        advice::start(&config, &identity.keypair, start, host.private)?;
+        let private = host.private.then_some(Privacy::Private);
+        let declared = private.or(host.public.then_some(Privacy::Public));
+        advice::start(&config, &identity.keypair, start, declared)?;
         if !data_dir.has_genesis() {
             create_network(&data_dir, identity, &name, !host.public)?;
         }
