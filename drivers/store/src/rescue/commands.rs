@@ -127,7 +127,7 @@ impl Guide<'_> {
             // The notice is about the journal, with which this start could continue.
             Some(_) if is_undecided => {
                 let cause = Message::from(format!("{}.", Problem::PrivacyUnknown));
-                let steps = self.privacy_steps(self.start_command(start, None));
+                let steps = self.privacy_steps(Message::default(), self.start_command(start, None));
                 return Err(Refusal::Unsafe(refusal(cause.and(steps))));
             }
             None | Some(Problem::NoNetwork) => {}

@@ -296,11 +296,11 @@ impl Guide<'_> {
             );
             command.peers = Some("HOST:PORT".into());
         }
-        steps.push(if markers::is_privacy_unknown(self.data_dir) {
-            self.privacy_steps(command)
+        if markers::is_privacy_unknown(self.data_dir) {
+            steps = self.privacy_steps(steps, command);
         } else {
-            self.shell.step(Purpose::Continue, Command::Start(command))
-        });
+            steps.push(self.shell.step(Purpose::Continue, Command::Start(command)));
+        }
         // A `host` in an empty directory founds such a game, also by mistake.
         if start.hosts
             && validators.is_none()
@@ -369,12 +369,12 @@ impl Guide<'_> {
     }
 
     /// Returns the ways to start a game of unknown privacy: with its keys, or as a public one with
-    /// the options of `command`.
-    pub(super) fn privacy_steps(&self, mut command: StartCommand) -> Message {
+    /// the options of `command`, after the `notes` for that start.
+    pub(super) fn privacy_steps(&self, notes: Message, mut command: StartCommand) -> Message {
         command.start.hosts = true;
         command.options.push("--public".into());
         let declare = self.shell.step(Purpose::ContinueIfPublic, Command::Start(command));
-        self.privacy_remedies().and(declare)
+        self.privacy_remedies().and(notes).and(declare)
     }
 
     pub(super) fn privacy_remedies(&self) -> Message {

@@ -138,8 +138,8 @@ impl Guide<'_> {
         if notice.problem() == Some(Problem::Behind) {
             let start = Start { hosts: is_game(self.data_dir), accepts_loss: true };
             notice.steps.push(if markers::is_privacy_unknown(self.data_dir) {
-                Message::from("Otherwise, this older state needs its keys, unless it was public.")
-                    .and(self.privacy_steps(self.start_command(start, Some(&place))))
+                let note = "The next command keeps this older state.".into();
+                self.privacy_steps(note, self.start_command(start, Some(&place)))
             } else {
                 self.start_step(Purpose::KeepOlderState, start, Some(&place))
             });

@@ -333,12 +333,12 @@ async fn forgotten_passphrase_and_files_and_a_failed_move_each_have_a_step() {
             ("host --private", 2),
             ("host", 4),
             ("node", 4),
-            ("node --light", 4),
+            ("node --light --web off", 4),
         ] {
             let said = desk.types(&format!("bitcraps {command}"), code).await;
             assert!(said.contains("the game may be private"));
             // Only a full node has a guide.
-            if !command.ends_with("--light") {
+            if !command.contains("--light") {
                 assert_eq!(printed(&said, remedy), step);
                 assert_eq!(printed(&said, "was public"), "bitcraps host --public");
             }

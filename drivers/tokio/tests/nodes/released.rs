@@ -204,6 +204,32 @@ fn released_backups_of_unknown_privacy_start_once_declared_public() {
     }
 }
 
+/// Up to 0.8.0, such a game ran as a public one, and made backups without a key.
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn released_game_that_ran_with_unknown_privacy_waits_for_its_keys() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/data.tar.gz");
+    tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(at("")).unwrap();
+    let is_in_doubt = |data_dir: &Path, target: &str| {
+        let mut restore = command(data_dir, &["game", "restore", "--target"]);
+        json_of(restore.arg(at(target)))["privacy_unknown"] == true
+    };
+    let [stored, restored] = ["league/doubt", "restored"].map(at);
+    std::fs::create_dir(&restored).unwrap();
+    std::fs::copy(stored.join("identity"), restored.join("identity")).unwrap();
+    assert!(is_in_doubt(&restored, "league/doubt/game-backups"));
+    for data_dir in [&stored, &restored] {
+        let flags = ["--listen", "off", "--isolated"];
+        let refused = command(data_dir, &["node"]).args(flags).output().unwrap();
+        assert_eq!(refused.status.code(), Some(4), "{refused:?}");
+        assert!(!is_in_doubt(data_dir, "disk"));
+        let _node = start(data_dir, &flags);
+        assert!(json(data_dir, &["status"])["private"].is_object());
+    }
+}
+
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn released_export_imports_and_its_link_completes_a_released_backup() {
