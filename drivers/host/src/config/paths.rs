@@ -23,8 +23,8 @@ const SCHEDULES: [&str; 6] = ["auto", "daily", "nightly", "weekly", "monthly", "
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
 impl Settings {
-    /// Returns the place to which the node backs up: that of `backup`, or else the one that the data
-    /// directory remembers. An isolated copy does not inherit the target of its original.
+    /// Returns the place to which the node backs up: that of `backup`, or else the one that the
+    /// data directory remembers. An isolated copy does not inherit the target of its original.
     pub fn backup_target(&self) -> Option<String> {
         self.backup.value.clone().or_else(|| location::remembered(&self.remembering()?))
     }
@@ -45,8 +45,8 @@ impl Settings {
         applies.then(|| DataDir::new(&self.data_dir.value))
     }
 
-    /// Returns the interval between backups to that target. The guests of a hosted game may store no
-    /// blocks, so its default is shorter.
+    /// Returns the interval between backups to that target. The guests of a hosted game may store
+    /// no blocks, so its default is shorter.
     pub fn backup_interval(&self, is_game: bool) -> Duration {
         let Sourced { value, source } = &self.backup_every;
         if is_game && *source == Source::Default { GAME_INTERVAL.min(*value) } else { *value }

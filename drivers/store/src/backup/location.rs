@@ -34,7 +34,7 @@ pub struct Location {
     directory: PathBuf,
     /// Whether the setting comes from a file or variable, which outlasts the working directory.
     is_stored: bool,
-    /// Whether no setting names it. A restore or an import may have brought another computer's path.
+    /// Whether no setting names it. A restore may have brought another computer's path.
     is_remembered: bool,
     data_dir: DataDir,
 }
@@ -86,8 +86,8 @@ impl Location {
         self.absence().or_else(|| self.misspelled())
     }
 
-    /// Returns the reason why nothing may be written to the directory now, if there is one. A backup
-    /// under an empty mount point would be on the wrong disk, and hidden once the right one returns.
+    /// Returns the reason why nothing may be written to the directory now, if there is one. A
+    /// backup under an empty mount point would be on the wrong disk, and hidden by the right one.
     pub fn absence(&self) -> Option<Concern> {
         self.unmounted().or_else(|| self.unknown())
     }

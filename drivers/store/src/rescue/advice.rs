@@ -4,7 +4,7 @@
 use super::facts::{GENESIS, Options, Role, Survey, Vacancy};
 use super::plan::plan;
 use super::{Move, merge};
-use crate::data_dir::layout::NETWORK_KEYS;
+use crate::data_dir::layout::{BACKUP_TARGET, NETWORK_KEYS};
 
 /// The largest network in which a validator cannot learn its lost votes from the others.
 const MAX_WITHOUT_RECOVERY: usize = 3;
@@ -144,6 +144,10 @@ fn without_network(survey: &Survey, vacancy: Vacancy) -> (Option<Problem>, Remed
         }
         Vacancy { is_used: true, has_key: true, .. } => (Problem::NoGenesis, Remedy::FindBackup),
         Vacancy { is_used: true, has_key: false, .. } => (Problem::NoIdentity, Remedy::ImportKey),
+        // Only a node that has run, and so had a key, records a target.
+        Vacancy { has_key: false, .. } if has_genesis && survey.facts.has(BACKUP_TARGET) => {
+            (Problem::NoIdentity, Remedy::ImportKey)
+        }
         Vacancy { has_key: true, is_key_new: false, .. } if !has_genesis => {
             (Problem::NotRestored, Remedy::FindBackup)
         }

@@ -418,8 +418,8 @@ impl Guide<'_> {
         Some(StartCommand { start, typed, options: Vec::new(), backup: None, peers: None })
     }
 
-    /// Returns the `source` of a restore as the target that a start should name, unless the game has
-    /// one that works, or wants none. The disk may be mounted elsewhere now.
+    /// Returns the `source` of a restore as the target that a start should name, unless the game
+    /// has one that works, or wants none. The disk may be mounted elsewhere now.
     fn replacement_target(&self, source: &str) -> Option<String> {
         let is_settled = match remembered(self.data_dir) {
             Some(last) => markers::is_present(&last),

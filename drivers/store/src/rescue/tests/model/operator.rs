@@ -250,6 +250,13 @@ fn node_remembers_its_target_after_the_local_backups_are_lost() {
 }
 
 #[test]
+fn directory_with_a_target_but_no_key_or_blocks_is_not_taken_for_new() {
+    let events = ["journal", "game-backups", "identity"].map(Event::Delete).into();
+    let weeks = vec![(events, Night::default())];
+    assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
+}
+
+#[test]
 fn backups_continue_on_the_restored_disk_if_no_other_is_recorded() {
     let damage = Damage { file: 0, offset: 108, kind: DamageKind::Flip };
     let events = vec![
