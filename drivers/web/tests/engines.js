@@ -394,7 +394,7 @@ function openResults() {
   const entry = entries.find((button) => button.textContent.includes('Results of night 1'));
   if (!document.querySelector('dialog[open]')) document.getElementById('menu')?.click();
   /** @type {HTMLElement | undefined} */ (entry)?.click();
-  return document.getElementById('previous-proof') !== null;
+  return document.querySelector('#previous-sheet[open]') !== null;
 }
 
 const tabs = () => [...phones.map(({ tab }) => tab), tv];
