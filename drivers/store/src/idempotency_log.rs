@@ -1,30 +1,10 @@
 //! The log of idempotency keys as backups and restores see it: a header and lines, oldest first.
 //! Only the API decodes the lines.
 
-use std::fs::File;
-use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::path::Path;
-
 /// The log's name in the data directory.
 pub const FILE: &str = "idempotency-keys";
 /// The first line of the log, and of each copy that a restore has appended to it.
 pub const HEADER: &str = "bitcraps idempotency keys 1\n";
-
-/// Reads the log, without its oldest lines if it is longer than `limit` bytes.
-pub(crate) fn read_newest(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
-    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-    let length = file.metadata()?.len();
-    if length <= limit as u64 {
-        file.take(length).read_to_end(&mut bytes)?;
-        return Ok(bytes);
-    }
-    tracing::warn!("the backup has room only for the newest idempotency keys");
-    let room = limit.saturating_sub(HEADER.len()) as u64;
-    file.seek(SeekFrom::Start(length - room))?;
-    file.take(room).read_to_end(&mut bytes)?;
-    let start = memchr::memchr(b'\n', &bytes).map_or(bytes.len(), |end| end + 1);
-    Ok([HEADER.as_bytes(), &bytes[start..]].concat())
-}
 
 /// Joins the distinct `copies`, each without an incomplete last write.
 pub(crate) fn join<'a>(copies: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>> {
@@ -44,15 +24,6 @@ pub(crate) fn join<'a>(copies: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn long_log_loses_only_its_oldest_lines() {
-        let directory = tempfile::tempdir().unwrap();
-        let (path, log) = (directory.path().join(FILE), format!("{HEADER}one\ntwo\nsix\n"));
-        std::fs::write(&path, &log).unwrap();
-        assert_eq!(read_newest(&path, log.len()).unwrap(), log.as_bytes());
-        assert_eq!(read_newest(&path, log.len() - 1).unwrap(), log.replace("one\n", "").as_bytes());
-    }
 
     #[test]
     fn copies_are_joined_once_and_without_torn_lines() {

@@ -1,48 +1,57 @@
-//! One node's backups in a target. They rank by height, not by date: clocks can be wrong, and a
-//! node that has lost its journal makes recent backups of nothing.
+//! One node's files in a target.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
 use super::attachment::Attachment;
-use super::pairs::Pairs;
+use super::branches::BlockCache;
+use super::name::{Tag, Tags};
+use super::read::OTHER_BRANCH;
 use super::renamed::list_with_key;
-use super::{Backup, BackupError, Listing, Target, Unusable, Verified, chain, list, name, verify};
+use super::{
+    Backup, BackupError, Listing, Target, Unusable, Verified, chain, check, list, name, verify,
+};
 use crate::journal::Origin;
 
 /// The seconds by which a backup's date may be ahead of the clock.
 const CLOCK_TOLERANCE: u64 = 5 * 60;
-const WEEK: u64 = 7 * 24 * 60 * 60;
 
 /// The backups of one key in one network.
 #[derive(Debug)]
 pub struct Catalog<'a> {
     /// The backups, oldest first.
     pub backups: Vec<Backup>,
-    /// The files in the target that cannot be read. They may belong to any node.
+    /// The history files.
+    pub history: Vec<Backup>,
+    /// The files that cannot be read, unless their names show that they are another node's.
     pub unreadable: Vec<BackupError>,
     pub(crate) target: &'a dyn Target,
+    pub(super) origin: Origin,
     /// The current time, in Unix seconds.
     pub(super) now: u64,
-    /// The names of the backups that have turned out to be damaged.
+    /// The names of the files that have turned out to be damaged.
     damaged: BTreeSet<String>,
+    pub(super) blocks: RefCell<BlockCache>,
 }
 
-/// A chain of backups from which a node can start.
+/// A chain of files from which a node can start.
 #[derive(Debug)]
 pub struct Intact {
-    /// The backups, from a full one on.
+    /// The files, with the backup last.
     pub chain: Vec<Backup>,
     /// The state at their end.
     pub verified: Verified,
+    /// The faults of the files that it does without.
+    pub skipped: Vec<BackupError>,
 }
 
 /// The default backup.
 #[derive(Debug)]
 pub struct Choice {
-    /// The highest intact backup, if any.
+    /// The last intact backup of the branch that was played last, if any.
     pub intact: Option<Intact>,
     /// The fault of a backup that may be the one that the operator expects. Only an explicit name
     /// should then select another.
@@ -52,9 +61,21 @@ pub struct Choice {
 }
 
 impl<'a> Catalog<'a> {
-    /// Lists the backups of `origin` in `target`. `now` is the time in Unix seconds.
+    /// Lists the files of `origin` in `target`. `now` is the time in Unix seconds.
     pub fn open(target: &'a dyn Target, origin: Origin, now: u64) -> Result<Self, BackupError> {
         Ok(Self::of(target, list(target)?, origin, now))
+    }
+
+    /// Like [`open`](Self::open), but from the names alone, which is enough to add a backup. It omits
+    /// the backups of releases up to 0.8.0, unless there are no others.
+    pub fn of_names(target: &'a dyn Target, origin: Origin, now: u64) -> Result<Self, BackupError> {
+        let (names, owner) = (target.list_names()?, Tag::of_origin(origin));
+        let own = names.iter().filter_map(|name| Backup::of_name(name, origin, owner));
+        let listing: Listing = own.map(Ok).collect();
+        if listing.backups.is_empty() {
+            return Self::open(target, origin, now);
+        }
+        Ok(Self::of(target, listing, origin, now))
     }
 
     /// Like [`open`](Self::open), but with a `keypair` it also finds backups that were renamed.
@@ -70,9 +91,30 @@ impl<'a> Catalog<'a> {
 
     /// Like [`open`](Self::open), with an existing listing of `target`.
     pub fn of(target: &'a dyn Target, listing: Listing, origin: Origin, now: u64) -> Self {
-        let Listing { mut backups, unreadable } = listing;
+        let Listing { mut backups, mut history, mut unreadable } = listing;
         backups.retain(|backup| backup.origin == origin);
-        Self { backups, unreadable, target, now, damaged: BTreeSet::new() }
+        history.retain(|file| file.origin == origin);
+        let owner = Tag::of_origin(origin);
+        unreadable.retain(|error| {
+            let tags = error.file().and_then(Tags::of);
+            tags.is_none_or(|tags| tags.stamp.is_none() || tags.owner == owner)
+        });
+        let (damaged, blocks) = Default::default();
+        Self { backups, history, unreadable, target, origin, now, damaged, blocks }
+    }
+
+    /// Lists the node's files whose headers are damaged like the others, so that they expire too.
+    pub fn adopt_damaged(&mut self) {
+        let owner = Tag::of_origin(self.origin);
+        let damaged = self.unreadable.iter().filter(|error| error.is_damage());
+        let own = damaged.filter_map(|error| Backup::of_name(error.file()?, self.origin, owner));
+        let listing: Listing = own.chain(self.files().cloned()).map(Ok).collect();
+        (self.backups, self.history) = (listing.backups, listing.history);
+    }
+
+    /// Returns the history files and the backups.
+    pub fn files(&self) -> impl Iterator<Item = &Backup> {
+        self.history.iter().chain(&self.backups)
     }
 
     /// Returns the greatest height that any backup claims.
@@ -80,89 +122,105 @@ impl<'a> Catalog<'a> {
         self.backups.iter().map(|backup| backup.newest).max().unwrap_or_default()
     }
 
-    /// Returns the most recent backup that is not dated in the future.
+    /// Returns the backup that was written last.
     pub fn latest(&self) -> Option<&Backup> {
-        self.backups.iter().rfind(|backup| !self.is_future(backup))
+        self.latest_of(&self.backups)
     }
 
-    /// Like [`latest`](Self::latest), for the [cumulative](super::pairs) backups.
-    pub(super) fn latest_cumulative(&self) -> Option<&Backup> {
-        let pairs = Pairs::of(&self.backups);
-        self.backups.iter().rfind(|backup| !self.is_future(backup) && pairs.is_cumulative(backup))
+    pub(super) fn latest_of<'b>(&self, backups: &'b [Backup]) -> Option<&'b Backup> {
+        let is_credible = |backup: &&Backup| backup.serial() > 0 || !self.is_future(backup);
+        backups.iter().rfind(is_credible).or(backups.last())
     }
 
-    /// Describes a file that needs the operator's attention, if there is one.
+    /// Describes a file that needs the operator's attention, if there is one. It reads the latest
+    /// backup.
     pub fn problem(&self) -> Option<String> {
-        if let Some(error) = self.unreadable.first() {
-            return Some(format!("{error}; old backups are not pruned until it is removed"));
+        // A renamed file, such as a copy that a sync tool has made, does no harm.
+        let is_original = |error: &&BackupError| error.file().is_some_and(name::is_original);
+        if let Some(error) = self.unreadable.iter().find(is_original) {
+            return Some(format!("{error}; check the disk, and move the file out of the target"));
         }
-        if let Some(name) = self.cut_off() {
-            return Some(format!(
-                "{name} cannot be restored, because older backups were deleted. If a job or a \
-                 bucket's lifecycle rule deletes backups by age, remove it: the node prunes them \
-                 itself. This warning ends a week after the next backup"
-            ));
-        }
-        let name = &self.backups.iter().find(|backup| self.is_future(backup))?.name;
-        Some(format!(
-            "{name} is dated in the future; if the clock is correct, make a new backup, and then \
-             remove that one"
-        ))
+        let latest = self.latest().filter(|latest| latest.stands_alone())?;
+        let error = check(self.target, latest, None).err()?;
+        Some(format!("{error}; check the disk, and run `bitcraps backup create`"))
     }
 
-    /// Returns the name of a pair whose predecessor is gone, which pruning never causes. It still
-    /// does for a week after the node has backed up those blocks again.
-    fn cut_off(&self) -> Option<&str> {
-        let pairs = Pairs::of(&self.backups);
-        let is_cut_off = |pair: &&Backup| {
-            let replaces = |new: &&Backup| new.created > pair.created && new.after < pair.after;
-            pair.after > Height(0)
-                && !self.is_future(pair)
-                && pairs.contains(pair)
-                && !self.backups.iter().any(|base| pair.extends(base))
-                && (self.backups.iter().find(replaces))
-                    .is_none_or(|new| self.now < new.created.saturating_add(WEEK))
-        };
-        self.backups.iter().find(is_cut_off).map(|pair| pair.name.as_str())
-    }
-
-    /// Verifies `last`, or its copy if it cannot be read, and the backups that it needs.
+    /// Verifies `last`, with those files of its earlier blocks that can be read.
     pub fn verify(&mut self, last: &Backup, keypair: &Keypair) -> Result<Intact, Unusable> {
-        let target = self.target;
-        let (chain, verified) = self.read(last, |chain| verify((target, chain), keypair))?;
-        Ok(Intact { chain, verified })
+        let mut last = last.clone();
+        let mut usable: Vec<_> = self.files().cloned().collect();
+        usable.retain(|file| !self.damaged.contains(&file.name));
+        let mut skipped = Vec::new();
+        loop {
+            let chain = chain(&usable, &last);
+            let error = match verify((self.target, &chain), keypair) {
+                Ok(verified) => return Ok(Intact { chain, verified, skipped }),
+                Err(Unusable::Backup(missing @ BackupError::Missing { .. })) => {
+                    // The cause is more useful, and a file that cannot be read may come back.
+                    skipped.sort_by_key(BackupError::is_damage);
+                    return Err(skipped.into_iter().next().unwrap_or(missing).into());
+                }
+                Err(Unusable::Backup(error)) => error,
+                Err(Unusable::Refused { .. }) if chain.len() > 1 && last.stands_alone() => {
+                    usable.clear();
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            let is_culprit =
+                |file: &&Backup| error.file().is_some_and(|it| it.ends_with(&file.name));
+            let Some(culprit) = chain.iter().find(is_culprit) else { return Err(error.into()) };
+            usable.retain(|file| file != culprit);
+            if matches!(error, BackupError::Damaged { what: OTHER_BRANCH, .. }) {
+                continue;
+            }
+            if error.is_damage() {
+                self.damaged.insert(culprit.name.clone());
+            } else if *culprit != last {
+                // A target that has gone would otherwise fail once for every file.
+                self.target.open(&last.name)?;
+            }
+            if *culprit == last {
+                let Some(twin) = usable.iter().find(|file| file.is_twin_of(&last)) else {
+                    return Err(error.into());
+                };
+                last = twin.clone();
+            }
+            skipped.push(error);
+        }
     }
 
-    /// Finds the highest backup that verifies.
+    /// Finds the default backup.
     pub fn choose(mut self, keypair: &Keypair) -> Result<Choice, Unusable> {
         let mut choice = Choice { intact: None, obstacle: None, warnings: Vec::new() };
-        let mut skipped = Vec::new();
+        let mut failed = Vec::new();
+        let mut remaining = self.backups.clone();
         let mut chosen = None;
-        for backup in self.ranked() {
+        while chosen.is_none()
+            && let Some(backup) = self.take_best(&mut remaining, keypair)
+        {
             match self.verify(&backup, keypair) {
                 Ok(intact) => {
+                    self.confirm(&backup, keypair)?;
                     let last = intact.chain.last().unwrap_or(&backup);
                     let attachment = Attachment::read(self.target, last, keypair);
                     choice.warnings.extend(attachment.err().map(Into::into));
-                    choice.intact = Some(intact);
-                    chosen = Some(backup);
-                    break;
+                    (choice.intact, chosen) = (Some(intact), Some(backup));
                 }
-                Err(error) if error.is_permanent() => skipped.push((backup, error)),
+                Err(error) if error.is_permanent() => failed.push((backup, error)),
                 Err(error) => return Err(error),
             }
         }
         // An intact backup from after the damaged one shows that the node has moved on.
-        let created = chosen.as_ref().filter(|backup| !self.is_future(backup));
-        let created = created.map(|backup| backup.created);
+        let recency = chosen.as_ref().filter(|it| it.newest > Height(0)).map(Backup::recency);
         let height = chosen.as_ref().map(|backup| backup.newest);
-        let unreadable = self.unreadable.into_iter();
-        let unreadable = unreadable.map(|error| (claimed_height(&error) > height, error.into()));
-        let skipped = skipped.into_iter().map(|(backup, error)| {
-            let is_copy = chosen.as_ref().is_some_and(|chosen| chosen.is_same_as(&backup));
-            (!is_copy && (Some(backup.created) >= created || height == Some(Height(0))), error)
+        let unreadable = self.unreadable.into_iter().map(|error| {
+            let stamp = error.file().and_then(Tags::of).and_then(|tags| tags.stamp);
+            let is_later = stamp.zip(recency).is_none_or(|(stamp, own)| stamp.serial >= own.0);
+            (is_later && claimed_height(&error) > height, error.into())
         });
-        for (is_obstacle, error) in unreadable.chain(skipped) {
+        let failed = failed.into_iter().map(|(it, error)| (Some(it.recency()) >= recency, error));
+        for (is_obstacle, error) in unreadable.chain(failed) {
             if is_obstacle && choice.obstacle.is_none() {
                 choice.obstacle = Some(error);
             } else if !matches!(error, Unusable::Backup(BackupError::Missing { .. })) {
@@ -172,73 +230,55 @@ impl<'a> Catalog<'a> {
         Ok(choice)
     }
 
-    /// Returns the backups, best first.
-    pub(crate) fn ranked(&self) -> Vec<Backup> {
-        let mut ranked = self.backups.clone();
-        ranked.sort_by_key(|backup| self.rank(backup));
-        ranked.reverse();
-        ranked
+    /// Removes the [`best`](Self::best) of the `remaining` backups, and returns it.
+    pub(crate) fn take_best(
+        &self,
+        remaining: &mut Vec<Backup>,
+        keypair: &Keypair,
+    ) -> Option<Backup> {
+        let best = self.best(remaining, keypair)?.clone();
+        remaining.retain(|backup| *backup != best);
+        Some(best)
     }
 
-    pub(super) fn rank(&self, backup: &Backup) -> impl Ord + use<> {
-        (backup.newest, !self.is_future(backup), backup.created, backup.after == Height(0))
+    /// Returns the backups, highest first.
+    pub(crate) fn ranked(&self) -> Vec<Backup> {
+        let mut ranked = self.backups.clone();
+        ranked.sort_by_key(|backup| (backup.newest, !self.is_future(backup), backup.recency()));
+        ranked.reverse();
+        ranked
     }
 
     pub(super) const fn is_future(&self, backup: &Backup) -> bool {
         backup.created > self.now.saturating_add(CLOCK_TOLERANCE)
     }
 
-    /// Calls `read` with the chains that end in `last` until one has no damaged file. A file that
-    /// cannot be read is replaced only by its copy, and fails the search unless that succeeds.
-    pub(super) fn read<T>(
-        &mut self,
-        last: &Backup,
-        mut read: impl FnMut(&[Backup]) -> Result<T, Unusable>,
-    ) -> Result<(Vec<Backup>, T), Unusable> {
-        let mut last = last.clone();
-        let mut usable = self.backups.clone();
-        let mut damage = None;
-        let mut unreadable = None;
-        let failure = loop {
-            usable.retain(|backup| !self.damaged.contains(&backup.name));
-            let chain = match chain(&usable, &last) {
-                Ok(chain) => chain,
-                Err(missing) => break damage.unwrap_or(missing.into()),
-            };
-            let error = match read(&chain) {
-                Ok(result) => return Ok((chain, result)),
-                Err(error) => error,
-            };
-            if let Unusable::Backup(BackupError::Io { place, .. }) = &error
-                && let Some(file) = chain.iter().find(|file| place.ends_with(&file.name))
-                && let Some(copy) =
-                    usable.iter().find(|copy| *copy != file && copy.is_same_as(file))
-            {
-                if *file == last {
-                    last = copy.clone();
-                }
-                usable.retain(|backup| backup != file);
-                unreadable = Some(error);
-                continue;
-            }
-            match error.culprit() {
-                Some(name) if self.damaged.insert(name.to_owned()) && name != last.name => {}
-                Some(_) | None => break error,
-            }
-            damage = Some(error);
+    /// Returns a warning if an earlier backup continues the one that was just `created`.
+    pub fn shortfall(&self, created: &Backup, keypair: &Keypair) -> Option<String> {
+        let height = self.played_height(keypair);
+        (created.newest < height).then(|| {
+            format!(
+                "the journal ends at block {}, but an earlier backup continues it up to block \
+                 {height}. Unless the node is catching up, stop it; `bitcraps doctor` then shows the \
+                 next step",
+                created.newest,
+            )
+        })
+    }
+}
+
+impl Backup {
+    /// Returns whether the two are copies of one backup, as 0.8.0 wrote some.
+    fn is_twin_of(&self, other: &Self) -> bool {
+        let content = |it: &Self| {
+            let tags = it.tags.filter(|tags| tags.stamp.is_none())?;
+            Some((it.created, it.after, it.newest, tags.base, tags.tip))
         };
-        Err(unreadable.unwrap_or(failure))
+        content(self).is_some() && content(self) == content(other)
     }
 }
 
 /// Returns the height in the name of an unreadable backup.
 pub(crate) fn claimed_height(error: &BackupError) -> Option<Height> {
-    match error {
-        BackupError::Io { place: name, .. }
-        | BackupError::NotBackup { name }
-        | BackupError::Foreign { name, .. }
-        | BackupError::Damaged { name, .. }
-        | BackupError::Missing { name, .. } => name::newest(name),
-        BackupError::Journal(_) | BackupError::Exists { .. } => None,
-    }
+    name::newest(error.file().filter(|file| file.ends_with(super::EXTENSION))?)
 }

@@ -1,4 +1,4 @@
-//! The format of a backup.
+//! The format of backups and history files.
 //!
 //! ```text
 //! file    header · frames
@@ -9,7 +9,8 @@
 //! item    kind u8 · length u32 · bytes
 //! ```
 //!
-//! Integers are little-endian. A missing, repeated, reordered or modified frame fails decryption,
+//! The items are the genesis, the pieces of the [attachment](super::attachment) if there is one, and
+//! the journal's records. Integers are little-endian. A missing, repeated, reordered or modified frame fails decryption,
 //! and a truncated file has no last frame.
 
 use std::io::{self, ErrorKind, Read, Write as _};
@@ -25,15 +26,17 @@ use super::{Backup, BackupError, Target, Unfinished};
 use crate::journal::Origin;
 
 const MAGIC: [u8; 8] = *b"BITCRBAK";
-const VERSION: u32 = 1;
+/// Releases up to 0.8.0 wrote version 1, which has its attachment beside it.
+pub(super) const VERSION: u32 = 2;
 /// The size of a header.
 pub const HEADER_BYTES: usize = 8 + 4 + 32 + 32 + 8 + 8 + 16;
 /// A frame is written once its items reach this size.
-const FRAME_BYTES: usize = 1024 * 1024;
+pub(super) const FRAME_BYTES: usize = 1024 * 1024;
 /// The maximum size of a frame: its items, the longest record and the tag.
 const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
 pub(super) const GENESIS: u8 = 0;
 pub(super) const RECORD: u8 = 1;
+pub(super) const ATTACHMENT: u8 = 2;
 const ITEM_BYTES: usize = 5;
 const _: () = assert!(
     FRAME_BYTES + ITEM_BYTES + bitcraps_protocol::wire::limits::RECORD_BYTES + 16
@@ -43,11 +46,13 @@ const _: () = assert!(
 /// The unencrypted header of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
+    /// The version of the format.
+    pub version: u32,
     /// Its network and key.
     pub origin: Origin,
     /// The creation time, in Unix seconds.
     pub created: u64,
-    /// The backup covers the blocks above this height; 0 for a full backup.
+    /// The file has the blocks above this height.
     pub after: Height,
     /// A random value that makes the encryption key unique.
     pub salt: [u8; 16],
@@ -58,7 +63,7 @@ impl Header {
     pub fn encode(&self) -> [u8; HEADER_BYTES] {
         let mut bytes = Vec::with_capacity(HEADER_BYTES);
         bytes.extend_from_slice(&MAGIC);
-        bytes.extend_from_slice(&VERSION.to_le_bytes());
+        bytes.extend_from_slice(&self.version.to_le_bytes());
         bytes.extend_from_slice(&self.origin.network.0);
         bytes.extend_from_slice(&self.origin.peer.0);
         bytes.extend_from_slice(&self.created.to_le_bytes());
@@ -75,13 +80,15 @@ impl Header {
             rest = left;
             field
         };
-        let is_ours = take(8) == MAGIC && take(4) == VERSION.to_le_bytes();
+        let has_magic = take(8) == MAGIC;
+        let version = u32::from_le_bytes(take(4).try_into().ok()?);
         let network = Hash(take(32).try_into().ok()?);
         let peer = PeerId(take(32).try_into().ok()?);
         let created = u64::from_le_bytes(take(8).try_into().ok()?);
         let after = Height(u64::from_le_bytes(take(8).try_into().ok()?));
         let salt = take(16).try_into().ok()?;
-        is_ours.then_some(Self { origin: Origin { network, peer }, created, after, salt })
+        let header = Self { version, origin: Origin { network, peer }, created, after, salt };
+        (has_magic && (1..=VERSION).contains(&version)).then_some(header)
     }
 
     /// Derives the cipher. The salt gives each backup its own key.
@@ -184,6 +191,7 @@ impl<'a> Writer<'a> {
 
 pub(super) struct Reader<'a> {
     pub(super) backup: Backup,
+    pub(super) version: u32,
     file: Box<dyn Read + 'a>,
     header: [u8; HEADER_BYTES],
     cipher: ChaCha20Poly1305,
@@ -206,19 +214,20 @@ impl<'a> Reader<'a> {
         read_exact(&mut file, &mut header, name)?.then_some(()).ok_or_else(not)?;
         let decoded = Header::decode(&header).ok_or_else(not)?;
         let Origin { peer, .. } = decoded.origin;
-        if peer != keypair.peer() {
+        if peer != keypair.peer() && peer == backup.origin.peer {
             return Err(BackupError::Foreign { name: name.clone(), peer });
         }
         let claims = (backup.origin, backup.created, backup.after);
         if (decoded.origin, decoded.created, decoded.after) != claims {
             return Err(BackupError::Damaged {
                 name: name.clone(),
-                what: "it was replaced after it was listed",
+                what: "its header was modified",
             });
         }
         let cipher = decoded.cipher(keypair);
         let (backup, items) = (backup.clone(), Vec::new());
-        Ok(Self { backup, file, header, cipher, number: 0, items, at: 0, was_last: false })
+        let version = decoded.version;
+        Ok(Self { backup, version, file, header, cipher, number: 0, items, at: 0, was_last: false })
     }
 
     /// Returns the next item, or `None` at the end of a complete file.
@@ -271,7 +280,7 @@ impl<'a> Reader<'a> {
         if is_there { Ok(()) } else { Err(self.damaged("it is incomplete")) }
     }
 
-    fn damaged(&self, what: &'static str) -> BackupError {
+    pub(super) fn damaged(&self, what: &'static str) -> BackupError {
         BackupError::Damaged { name: self.backup.name.clone(), what }
     }
 }

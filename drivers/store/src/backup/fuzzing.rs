@@ -17,8 +17,7 @@ use bitcraps_protocol::wire::{Hash, Text};
 
 use super::file::{GENESIS, RECORD, Writer};
 use super::{
-    Backup, BackupError, EXTENSION, Found, Header, Records, Target, Unfinished, chain, list,
-    obsolete,
+    Backup, BackupError, EXTENSION, Found, Header, Records, Target, Unfinished, chain, gaps, list,
 };
 use crate::journal::Origin;
 
@@ -41,10 +40,9 @@ pub const TARGET: fuzzing::Target = fuzzing::Target { name: "backup", body: back
 /// The input selects up to four backups: their names, headers, frames, and genuine, modified or
 /// arbitrary items. They are encrypted with the right key and may then be corrupted.
 ///
-/// Every file is listed or reported. A chain leads back to a full backup without gaps or repeats,
-/// and nothing that the newest backup needs is obsolete. Reading a chain matches a reference
-/// model: it fails if a file is damaged or malformed, and otherwise yields the genesis and records
-/// that were written.
+/// Every file is listed or reported, and a chain has no file twice. Reading one without gaps matches a
+/// reference model: it fails if a file is damaged or malformed, and otherwise yields the genesis and
+/// records that were written. Reading one with gaps yields no block before a snapshot.
 pub fn backup(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     // Also for the empty input, which the fuzzer runs first to fill caches.
@@ -55,17 +53,20 @@ pub fn backup(bytes: &[u8]) {
         (0..count).map(|index| write(&store, index as u8, &mut choices)).collect();
     let listing = list(&store).expect("memory does not fail");
     assert_eq!(listing.backups.len() + listing.unreadable.len(), written.len());
-    let removable = obsolete(&listing.backups, choices.below(TIMES + 1));
-    assert!(listing.backups.last().is_none_or(|newest| !removable.contains(newest)));
     for last in &listing.backups {
-        let Ok(chain) = chain(&listing.backups, last) else { continue };
-        assert_eq!((chain[0].after, chain.last()), (Height(0), Some(last)));
-        assert!(chain.windows(2).all(|pair| pair[0].newest == pair[1].after), "{chain:?}");
+        let chain = chain(&listing.backups, last);
+        assert_eq!(chain.last(), Some(last));
+        assert!(chain.windows(2).all(|pair| pair[0].newest <= pair[1].after), "{chain:?}");
         assert_eq!(chain.iter().map(|it| &it.name).collect::<BTreeSet<_>>().len(), chain.len());
-        if Some(last) == listing.backups.last() {
-            assert!(chain.iter().all(|needed| !removable.contains(needed)), "{removable:?}");
+        if gaps(&chain).is_empty() {
+            check_reading(&store, &chain, &written);
+            continue;
         }
-        check_reading(&store, &chain, &written);
+        let mut records = Records::open(&store, &chain, &KEYPAIR);
+        let first = records.next().map(|record| record.label);
+        let is_checkpoint = |label| matches!(label, Label::Base { follows: false, .. });
+        assert!(chain[0].after == Height(0) || first.is_none_or(is_checkpoint), "{chain:?}");
+        records.finish().err().iter().for_each(|error| assert_printable(&error.to_string()));
     }
 }
 
@@ -80,7 +81,7 @@ fn write(store: &Memory, index: u8, choices: &mut Choices<'_>) -> (String, Writt
     let origin = Origin { network: Hash([1; 32]), peer: KEYPAIR.peer() };
     let created = choices.below(TIMES);
     let (after, newest) = (choices.below(HEIGHTS), choices.below(HEIGHTS));
-    let header = Header { origin, created, after: Height(after), salt: [index; 16] };
+    let header = Header { version: 1, origin, created, after: Height(after), salt: [index; 16] };
     let file = store.begin(&header).expect("memory does not fail");
     let mut writer = Writer::begin(file, header, &KEYPAIR).expect("memory does not fail");
     let mut written = Written::default();
@@ -133,7 +134,9 @@ fn change(bytes: &mut Vec<u8>, choices: &mut Choices<'_>) {
 fn check_reading(store: &Memory, chain: &[Backup], written: &BTreeMap<String, Written>) {
     let mut records = Records::open(store, chain, &KEYPAIR);
     let read = records.genesis().and_then(|genesis| {
-        let entries = records.by_ref().filter(|record| !matches!(record.label, Label::Whole(_)));
+        let entries = records
+            .by_ref()
+            .filter(|record| matches!(record.label, Label::Plain | Label::Block(_)));
         let entries = entries.collect();
         Ok((genesis, entries, records.finish()?))
     });
@@ -142,7 +145,7 @@ fn check_reading(store: &Memory, chain: &[Backup], written: &BTreeMap<String, Wr
 }
 
 /// The reference model: the genesis, records and height of a chain, or `None` if it must be
-/// rejected. Omits the records that complete a snapshot, which are read only if its parts match.
+/// rejected. Omits the records that begin and complete a snapshot, which depend on their neighbours.
 fn expected(
     chain: &[Backup],
     written: &BTreeMap<String, Written>,
@@ -156,9 +159,9 @@ fn expected(
                 RECORD if genesis.is_some() => {
                     let record = Entry::from_bytes(bytes).ok()?.without_votes().to_record();
                     match record.label {
-                        Label::Whole(_) => continue,
+                        Label::Whole(_) | Label::Base { .. } => continue,
                         Label::Block(height) => newest = newest.max(height),
-                        Label::Plain | Label::Base { .. } => {}
+                        Label::Plain => {}
                     }
                     records.push(record);
                 }

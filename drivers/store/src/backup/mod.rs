@@ -1,27 +1,37 @@
-//! Node backups: the genesis and the journal's blocks and snapshots, encrypted with the node's own
-//! key. They contain only verifiable data and therefore none of a validator's votes: a restored
-//! validator is treated as having lost its journal.
+//! Node backups, encrypted with the node's own key. Restoring requires the identity, so keep its
+//! recovery phrase.
 //!
-//! Secrets that the chain does not hold, such as a private network's keys, are stored beside each
-//! backup as its attachment, before the backup is committed.
+//! A *backup* is one file that restores the node by itself: the newest snapshot, the blocks after it,
+//! and the files that the chain does not hold, such as a private network's keys. It has none of a
+//! validator's votes: a restored validator is treated as having lost its journal.
 //!
-//! An incremental backup contains only what came after a given block, and needs its predecessors
-//! back to a full backup. The schedule writes those on which later days depend twice. Restoring
-//! requires the identity, so keep its recovery phrase.
+//! Older blocks are stored once, in *history* files, which have no secrets. A restore uses those that
+//! it can read.
+//!
+//! ```text
+//! history ── history ── history ─┬─ backup
+//!                                ├──── backup
+//!                                └─────── backup
+//! ```
+//!
+//! A backup of releases up to 0.8.0 may instead continue an earlier one, without a snapshot.
 //!
 //! Backups are stored in a [`Target`]: a [`Directory`], or any other store of named blobs.
 
 pub(crate) mod attachment;
+mod branches;
 mod catalog;
-mod check;
+mod chain;
 mod create;
+#[cfg(test)]
+pub(crate) mod earlier;
 mod file;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+mod history;
 #[doc(hidden)]
 pub mod location;
 pub(crate) mod name;
-mod pairs;
 mod prune;
 mod read;
 mod renamed;
@@ -29,8 +39,11 @@ mod restore;
 mod schedule;
 mod shared_keys;
 mod target;
+#[cfg(test)]
+mod tests;
+mod verify;
+mod write;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -39,30 +52,37 @@ use bitcraps_protocol::identity::PeerId;
 
 use crate::journal::{JournalError, Origin, Tip};
 pub use attachment::attachment_name;
+pub(crate) use branches::Candidate;
 pub(crate) use catalog::claimed_height;
+pub use chain::{chain, gaps};
 pub use create::create;
 pub use file::{HEADER_BYTES, Header};
-use name::{Tag, Tags};
-pub use prune::obsolete;
-pub use read::{Records, Unusable, Verified, verify};
+#[cfg(test)]
+pub(crate) use history::FILE_BLOCKS;
+use name::{Stamp, Tag, Tags};
+pub use read::{Missing, Records};
 pub use restore::restore;
-pub use schedule::{EVERY, FULL_EVERY, KEPT_DAYS, UNFINISHED_HOURS};
+pub use schedule::{EVERY, KEPT_DAYS, UNFINISHED_HOURS};
 pub use target::{Directory, Found, Target, Unfinished};
+pub use verify::{Branch, Unusable, Verified, verify};
 #[doc(hidden)]
 pub use {
     attachment::{ATTACHMENT_EXTENSION, Attached, orphaned_attachments},
     catalog::{Catalog, Choice, Intact},
-    create::Subject,
-    prune::Retention,
+    create::{Created, Kind, Subject},
+    prune::{Pruning, Retention},
     renamed::list_with_key,
     restore::Restore,
     schedule::{Run, Schedule},
+    verify::check,
 };
 
 /// The file name suffix of backups.
 pub const EXTENSION: &str = ".backup";
+/// The file name suffix of history files.
+pub const HISTORY_EXTENSION: &str = ".history";
 
-/// A backup in a target.
+/// A backup or a history file in a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backup {
     /// Its name in the target.
@@ -71,12 +91,14 @@ pub struct Backup {
     pub origin: Origin,
     /// The creation time, in Unix seconds.
     pub created: u64,
-    /// The backup covers the blocks above this height; 0 for a full backup.
+    /// It has the blocks above this height; 0 for a full backup.
     pub after: Height,
-    /// The height of the newest block in it, or in the backups before it.
+    /// The height of its newest block.
     pub newest: Height,
     /// Its size in bytes.
     pub bytes: u64,
+    /// The tags in its name.
+    tags: Option<Tags>,
 }
 
 /// An error creating or using a backup. Nothing was changed.
@@ -121,7 +143,7 @@ pub enum BackupError {
         /// The reason.
         what: &'static str,
     },
-    /// An earlier backup that it needs is missing.
+    /// It has no snapshot, and an earlier backup that it needs is missing.
     #[error("{name} needs an earlier backup up to height {height}, which is missing")]
     Missing {
         /// Its name.
@@ -156,31 +178,63 @@ impl BackupError {
         move |source| Self::Io { place, doing, source }
     }
 
+    /// Returns the name or the path of the file that it concerns.
+    pub fn file(&self) -> Option<&str> {
+        match self {
+            Self::NotBackup { name: file }
+            | Self::Foreign { name: file, .. }
+            | Self::Damaged { name: file, .. }
+            | Self::Missing { name: file, .. }
+            | Self::Io { place: file, .. } => Some(file),
+            Self::Journal(_) | Self::Exists { .. } => None,
+        }
+    }
+
+    /// Returns whether the file's content is at fault, so that a retry would not help.
+    pub const fn is_damage(&self) -> bool {
+        matches!(self, Self::Damaged { .. } | Self::NotBackup { .. })
+    }
+
     pub(crate) fn at(path: &Path, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
         Self::io(&path.display().to_string(), doing)
     }
 }
 
-/// The content of a target.
+/// The content of a target. The metadata of its files is not verified until they are read.
 #[derive(Debug, Default)]
 pub struct Listing {
-    /// The backups, oldest first. Their metadata is not verified until they are read.
+    /// The backups, oldest first.
     pub backups: Vec<Backup>,
-    /// The errors for files that are named like backups but cannot be read.
+    /// The history files.
+    pub history: Vec<Backup>,
+    /// The errors for files that are named like either but cannot be read.
     pub unreadable: Vec<BackupError>,
 }
 
-/// Lists the backups in `target`, including unreadable ones.
+/// Returns whether `name` is that of a backup or a history file.
+pub fn is_listed(name: &str) -> bool {
+    name.ends_with(EXTENSION) || name.ends_with(HISTORY_EXTENSION)
+}
+
+/// Lists the files in `target`, including unreadable ones.
 pub fn list(target: &dyn Target) -> Result<Listing, BackupError> {
-    let mut listing = Listing::default();
-    for found in target.list()? {
-        match found.and_then(parse_backup) {
-            Ok(backup) => listing.backups.push(backup),
-            Err(error) => listing.unreadable.push(error),
+    Ok(target.list()?.into_iter().map(|found| parse_backup(found?)).collect())
+}
+
+impl FromIterator<Result<Backup, BackupError>> for Listing {
+    fn from_iter<I: IntoIterator<Item = Result<Backup, BackupError>>>(files: I) -> Self {
+        let mut listing = Self::default();
+        for file in files {
+            match file {
+                Ok(file) if file.is_history() => listing.history.push(file),
+                Ok(backup) => listing.backups.push(backup),
+                Err(error) => listing.unreadable.push(error),
+            }
         }
+        listing.backups.sort_by_key(Backup::recency);
+        listing.history.sort_by_key(|file| (file.after, file.newest, file.recency()));
+        listing
     }
-    listing.backups.sort_by_key(|backup| (backup.created, backup.newest));
-    Ok(listing)
 }
 
 fn parse_backup(found: Found) -> Result<Backup, BackupError> {
@@ -189,234 +243,53 @@ fn parse_backup(found: Found) -> Result<Backup, BackupError> {
     let Some((newest, header)) = name::newest(&name).zip(header) else {
         return Err(BackupError::NotBackup { name });
     };
+    let Header { origin, created, after, .. } = header;
+    let tags = Tags::of(&name);
+    let is_modified = |tags: Tags| match tags.stamp {
+        Some(_) => tags.owner != Tag::of_origin(origin) || !name.contains(&format!("{created}-")),
+        None => tags.owner != Tag::of_header(&header),
+    };
     // Otherwise it could pass for another node's backup, and be skipped silently.
-    if Tags::of(&name).is_some_and(|tags| tags.header != Tag::of_header(&header)) {
+    if tags.is_some_and(is_modified) {
         return Err(BackupError::Damaged { name, what: "its header was modified" });
     }
-    let Header { origin, created, after, .. } = header;
     // A name such as `2026-12-30.backup` ends with a number too.
     if !name.contains(&format!("-{}-", after.0)) {
         return Err(BackupError::NotBackup { name });
     }
-    Ok(Backup { name, origin, created, after, newest, bytes })
-}
-
-/// Returns the backups needed to restore `last`, from a full backup up to `last` itself.
-pub fn chain(backups: &[Backup], last: &Backup) -> Result<Vec<Backup>, BackupError> {
-    let mut chain = vec![last];
-    let mut visited = BTreeSet::from([&last.name]);
-    let mut orphan = None;
-    while let Some(&first) = chain.last() {
-        if first.after == Height(0) {
-            return Ok(chain.into_iter().rev().cloned().collect());
-        }
-        match backups.iter().rfind(|base| first.extends(base) && visited.insert(&base.name)) {
-            Some(base) => chain.push(base),
-            None => orphan = orphan.or(chain.pop()),
-        }
-    }
-    let Backup { name, after, .. } = orphan.unwrap_or(last);
-    Err(BackupError::Missing { name: name.clone(), height: *after })
+    Ok(Backup { name, origin, created, after, newest, bytes, tags })
 }
 
 impl Backup {
+    /// Returns whether it is a history file.
+    pub fn is_history(&self) -> bool {
+        self.name.ends_with(HISTORY_EXTENSION)
+    }
+
+    /// Returns whether its name shows that it needs no other file.
+    pub fn stands_alone(&self) -> bool {
+        self.stamp().is_some() && !self.is_history()
+    }
+
     /// Returns whether its name shows another block at the height of `tip`.
     pub(crate) fn contradicts(&self, tip: Tip) -> bool {
-        self.newest == tip.height
-            && Tags::of(&self.name).is_some_and(|tags| tags.tip != tip.hash.into())
+        self.newest == tip.height && self.tags.is_some_and(|tags| tags.tip != tip.hash.into())
     }
 
-    fn adds_blocks(&self) -> bool {
-        self.after < self.newest
+    /// Returns the key by which the files of a target sort in the order of their writing.
+    pub(crate) fn recency(&self) -> (u32, u64, Height) {
+        (self.serial(), self.created, self.newest)
     }
 
-    fn extends(&self, base: &Self) -> bool {
-        if base.newest != self.after || base.origin != self.origin {
-            return false;
-        }
-        match Tags::of(&self.name).zip(Tags::of(&base.name)) {
-            // A backup without a new block would only be another file that can be damaged.
-            Some((own, other)) => own.base == other.tip && base.adds_blocks(),
-            None => base.created <= self.created,
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::slice::from_ref;
-
-    use bitcraps_protocol::identity::Keypair;
-    use bitcraps_protocol::journal::Entry;
-    use bitcraps_protocol::wire::Hash;
-
-    use super::*;
-    use crate::journal::{self, Recovery};
-
-    const NETWORK: Hash = Hash([1; 32]);
-    const GENESIS_BYTES: &[u8] = b"genesis";
-
-    fn keypair() -> Keypair {
-        Keypair::from_seed([3; 32])
+    fn stamp(&self) -> Option<Stamp> {
+        self.tags?.stamp
     }
 
-    fn data_dir(records: u64) -> tempfile::TempDir {
-        let directory = tempfile::tempdir().unwrap();
-        let journal_dir = journal::directory(directory.path());
-        journal::prepare(&journal_dir).unwrap();
-        append(directory.path(), records);
-        directory
+    fn serial(&self) -> u32 {
+        self.stamp().unwrap_or_default().serial
     }
 
-    /// Appends `Overridden` entries, which need no network and, like votes, are never backed up.
-    fn append(data_dir: &Path, records: u64) {
-        let origin = Origin { network: NETWORK, peer: keypair().peer() };
-        let recovery = Recovery::open(&journal::directory(data_dir), origin).unwrap();
-        let mut journal = recovery.finish().unwrap();
-        for _ in 0..records {
-            journal.append(journal.next(), &Entry::Overridden.to_record()).unwrap();
-        }
-        journal.sync().unwrap();
-    }
-
-    fn made(data_dir: &Path, target: &Path, created: u64) -> Backup {
-        let (keypair, target) = (keypair(), &Directory::new(target));
-        create(data_dir, GENESIS_BYTES, (&keypair, NETWORK), target, Height(0), created).unwrap()
-    }
-
-    #[test]
-    fn a_backup_contains_no_votes_and_a_restored_journal_records_the_loss() {
-        let (from, target, to) =
-            (data_dir(3), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let backup = made(from.path(), target.path(), 10);
-        let kept = Directory::new(target.path());
-        let listing = list(&kept).unwrap();
-        assert_eq!(listing.backups, *from_ref(&backup));
-        assert!(listing.unreadable.is_empty());
-        let mut records = Records::open(&kept, from_ref(&backup), &keypair());
-        assert_eq!(records.genesis().unwrap(), GENESIS_BYTES);
-        assert_eq!(records.by_ref().count(), 0);
-        assert_eq!(records.finish().unwrap(), Height(0));
-        restore(to.path(), (&kept, from_ref(&backup)), &keypair()).unwrap();
-        let opened = Recovery::open(&journal::directory(to.path()), backup.origin).unwrap();
-        assert!(opened.opened().journal_lost);
-        let again = restore(to.path(), (&kept, &[backup]), &keypair());
-        assert!(matches!(again, Err(BackupError::Exists { .. })));
-    }
-
-    #[test]
-    fn every_changed_or_missing_byte_is_refused() {
-        let (from, target) = (data_dir(1), tempfile::tempdir().unwrap());
-        let backup = made(from.path(), target.path(), 10);
-        let kept = Directory::new(target.path());
-        let path = target.path().join(&backup.name);
-        let bytes = fs::read(&path).unwrap();
-        let read = |bytes: &[u8]| {
-            fs::write(&path, bytes).unwrap();
-            Records::open(&kept, from_ref(&backup), &keypair()).finish()
-        };
-        read(&bytes).unwrap();
-        for position in 0..bytes.len() {
-            for flip in [0x01, 0x80, 0xff] {
-                let mut changed = bytes.clone();
-                changed[position] ^= flip;
-                assert!(read(&changed).is_err(), "byte {position}");
-            }
-            assert!(read(&bytes[..position]).is_err(), "cut to {position}");
-        }
-        assert!(read(&[&bytes[..], b"x"].concat()).is_err());
-        let stranger = Keypair::from_seed([4; 32]);
-        fs::write(&path, &bytes).unwrap();
-        let refused = Records::open(&kept, &[backup], &stranger).finish();
-        assert!(matches!(refused, Err(BackupError::Foreign { .. })));
-    }
-
-    #[test]
-    fn dependencies_of_newer_backups_are_not_obsolete() {
-        let origin = Origin { network: NETWORK, peer: keypair().peer() };
-        let backup = |created, after, newest| Backup {
-            name: format!("{created}"),
-            origin,
-            created,
-            after: Height(after),
-            newest: Height(newest),
-            bytes: 1,
-        };
-        let all = [
-            backup(1, 0, 10),
-            backup(2, 10, 20),
-            backup(3, 0, 25),
-            backup(4, 25, 30),
-            backup(5, 30, 40),
-        ];
-        let [one, two, three, four, five] = all.clone();
-        assert_eq!(chain(&all, &five).unwrap(), [three.clone(), four, five.clone()]);
-        assert_eq!(chain(&all, &two).unwrap(), [one.clone(), two.clone()]);
-        assert!(matches!(
-            chain(&[one.clone(), five.clone()], &five),
-            Err(BackupError::Missing { .. })
-        ));
-        assert_eq!(obsolete(&all, 5), [one.clone(), two]);
-        assert_eq!(obsolete(&all, 2), []);
-        assert_eq!(obsolete(from_ref(&one), 100), [], "the newest stays");
-        assert_eq!(obsolete(&[one.clone(), backup(6, 0, 0)], 100), [], "and the highest");
-        let foreign = Backup { origin: Origin { peer: PeerId([9; 32]), ..origin }, ..three };
-        assert_eq!(obsolete(&[one, foreign], 100), [], "of each node");
-    }
-
-    #[test]
-    fn chain_handles_empty_backups_from_the_same_second() {
-        let origin = Origin { network: NETWORK, peer: keypair().peer() };
-        let backup = |name: &str, after| {
-            let (name, after) = (name.to_owned(), Height(after));
-            Backup { name, origin, created: 1, after, newest: Height(10), bytes: 1 }
-        };
-        let all = [backup("full", 0), backup("a", 10), backup("b", 10)];
-        assert_eq!(chain(&all, &all[2]).unwrap(), all);
-    }
-
-    #[test]
-    fn unreadable_backups_are_reported_without_hiding_others() {
-        let (from, target) = (data_dir(1), tempfile::tempdir().unwrap());
-        let backup = made(from.path(), target.path(), 10);
-        let whole = fs::read(target.path().join(&backup.name)).unwrap();
-        let put = |name: &str, bytes: &[u8]| fs::write(target.path().join(name), bytes).unwrap();
-        put("9-00000000-0-0.backup", &whole[..HEADER_BYTES - 1]);
-        put("noise.backup", &whole);
-        fs::create_dir(target.path().join("8-00000000-0-0.backup")).unwrap();
-        let listing = list(&Directory::new(target.path())).unwrap();
-        assert_eq!(listing.backups, [backup]);
-        let mut said: Vec<String> =
-            listing.unreadable.iter().map(|error| error.to_string()).collect();
-        said.sort();
-        let place = target.path().join("8-00000000-0-0.backup");
-        assert_eq!(said.len(), 3, "{said:?}");
-        assert_eq!(said[0], "9-00000000-0-0.backup is not a backup that this version can read");
-        assert!(said[1].starts_with(&format!("cannot read {}: ", place.display())), "{said:?}");
-        assert!(said[2].starts_with("noise.backup ") && said[2].contains("renamed"), "{said:?}");
-    }
-
-    #[test]
-    fn unfinished_backups_are_unlisted_and_removable() {
-        let target = tempfile::tempdir().unwrap();
-        let kept = Directory::new(target.path());
-        let origin = Origin { network: NETWORK, peer: keypair().peer() };
-        let header = Header { origin, created: 10, after: Height(0), salt: [7; 16] };
-        let begin = || {
-            let mut begun = kept.begin(&header).unwrap();
-            io::Write::write_all(&mut begun, &header.encode()).unwrap();
-            begun
-        };
-        drop(begin());
-        assert_eq!(kept.leftovers(11).unwrap(), Vec::<String>::new(), "it cleans up");
-        // Simulate a crash.
-        std::mem::forget(begin());
-        assert!(kept.list().unwrap().is_empty());
-        assert_eq!(kept.leftovers(10).unwrap(), Vec::<String>::new(), "it may still be written");
-        let left = kept.leftovers(11).unwrap();
-        assert_eq!(left, ["10-0707070707070707.unfinished"]);
-        kept.remove_leftover(&left[0]).unwrap();
-        assert_eq!(kept.leftovers(11).unwrap(), Vec::<String>::new());
+    fn branch(&self) -> u32 {
+        self.stamp().unwrap_or_default().branch
     }
 }

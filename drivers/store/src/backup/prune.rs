@@ -1,221 +1,225 @@
-//! Decides which backups can be deleted. Age only makes a backup a candidate: it is deleted once a
-//! backup that stays has been read, and leads to its last block or beyond. So the highest intact
-//! backup of each branch of the chain stays for good, and so does the highest one that has its
-//! secrets. A backup that stays keeps both copies of the [pairs](super::pairs) that it needs.
+//! Deletes old backups. Age only makes a backup a candidate: it is deleted once the files that stay
+//! have been read, and have all its blocks. Otherwise it becomes a history file, without its secrets.
+//!
+//! No reading of the clock counts for more than a quarter of the retention period, so a clock that
+//! is wrong cannot expire everything.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use bitcraps_protocol::block::Height;
+use bitcraps_protocol::block::{BlockHash, Height};
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::journal::Entry;
 
-use super::attachment::{Attached, NETWORK_KEYS};
-use super::name::{Tag, Tags};
-use super::pairs::{Pairs, with_copies};
-use super::read::{last_block, replay_from, verify_checksums};
-use super::{Backup, BackupError, Catalog, Unusable, chain};
-use crate::journal::{Tip, final_height};
+use super::attachment::Attached;
+use super::name::{Stamp, Tag};
+use super::write::{Output, new_branch};
+use super::{Backup, BackupError, Catalog, HISTORY_EXTENSION, Records, chain, check};
 
-/// The backups to keep besides the best ones.
+/// The number of recent backups that are never thinned out: two days at five minutes.
+const DENSE_BACKUPS: usize = if cfg!(test) { 30 } else { 600 };
+const HOUR: u64 = 60 * 60;
+
+/// What a target keeps.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub enum Retention {
-    /// Those that are at most this many seconds old.
-    Seconds(u64),
-    /// This many cumulative backups, with their incremental ones.
-    Full(usize),
+pub struct Retention {
+    /// The age up to which backups stay.
+    pub seconds: u64,
+    /// The number of blocks that the node keeps, if it prunes its journal.
+    pub blocks: Option<u64>,
 }
 
-/// Returns the backups created before `oldest`, except for the newest and the highest of each node,
-/// and those that a remaining one needs. It judges by names and headers alone, so
-/// [`verify`](super::verify) what remains before removing them.
-pub fn obsolete(backups: &[Backup], oldest: u64) -> Vec<Backup> {
-    unneeded(backups, |backup| {
-        let own = || backups.iter().filter(|other| other.origin == backup.origin);
-        backup.created >= oldest
-            || own().next_back() == Some(backup)
-            || own().max_by_key(|other| other.newest) == Some(backup)
-    })
+/// The plan to prune one node's files.
+#[derive(Debug, Default)]
+pub struct Pruning {
+    /// The files whose blocks others have, in the order of their deletion.
+    pub removed: Vec<Backup>,
+    /// The expired backups that become history files, because they have blocks that no other has.
+    pub converted: Vec<Backup>,
+    /// The number of backups that stay although their dates have expired.
+    pub spared: usize,
+    /// The names of the files that lead to the best backup.
+    main_chain: BTreeSet<String>,
 }
 
-fn unneeded(backups: &[Backup], is_kept: impl Fn(&Backup) -> bool) -> Vec<Backup> {
-    let pairs = Pairs::of(backups);
-    let mut needed = BTreeMap::new();
-    for backup in backups.iter().rev().filter(|backup| is_kept(backup)) {
-        if needed.insert(backup.name.clone(), backup.clone()).is_none() {
-            let chain = chain(backups, backup).unwrap_or_default();
-            // The chain may lead through a single backup that ends at the same block as a pair.
-            let last_pair = chain.iter().rfind(|base| pairs.contains(base));
-            let paired = last_pair.and_then(|last| pairs.chain(last).ok()).unwrap_or_default();
-            needed.extend(chain.into_iter().chain(paired).map(|base| (base.name.clone(), base)));
-        }
-    }
-    let needed = with_copies(backups, &needed.into_values().collect::<Vec<_>>());
-    let needed = names(&needed);
-    backups.iter().filter(|backup| !needed.contains(&backup.name)).cloned().collect()
-}
-
-fn names(backups: &[Backup]) -> BTreeSet<&String> {
-    backups.iter().map(|backup| &backup.name).collect()
-}
-
-/// Adds the block that `record` proves final to `blocks`, if it has one of the `heights`.
-fn note_block(record: &Record, heights: &BTreeSet<Height>, blocks: &mut BTreeMap<Height, Tag>) {
-    if final_height(record).is_some_and(|height| heights.contains(&height)) {
-        blocks.extend(Tip::of_record(record).map(|tip| (tip.height, tip.hash.into())));
+impl Retention {
+    /// Returns whether the block at `height` is no longer wanted at the time of the backup `last`.
+    pub(super) fn drops(self, height: Height, last: &Backup) -> bool {
+        self.blocks.is_some_and(|blocks| height.0.saturating_add(blocks) <= last.newest.0)
     }
 }
 
 impl Catalog<'_> {
-    /// Returns the backups that can be deleted, oldest first. Without `keypair`, those that stay are
-    /// checked by their checksums, and branches cannot be told apart.
-    pub fn obsolete(
-        &mut self,
-        retention: Retention,
-        keypair: Option<&Keypair>,
-    ) -> Result<Vec<Backup>, Unusable> {
-        let mut obsolete = self.expired(retention);
-        // An unreadable backup may depend on any of the others.
-        if obsolete.is_empty() || !self.unreadable.is_empty() {
-            return Ok(Vec::new());
-        }
-        let mut broken = BTreeSet::new();
-        match keypair.and_then(|keypair| self.superseding_chain(&obsolete, keypair)) {
-            Some(chain) => obsolete.retain(|old| !chain.contains(old)),
-            None => broken = self.keep_branches(&mut obsolete, keypair)?,
-        }
-        for backup in self.with_secrets(&broken, keypair) {
-            obsolete.retain(|old| *old != backup);
-        }
-        let obsolete = names(&obsolete);
-        Ok(unneeded(&self.backups, |backup| !obsolete.contains(&backup.name)))
-    }
-
-    /// Returns the chain of the next pair that stays, if that leads to the last blocks of all `expired`
-    /// backups. Only its end is read: they depend on the rest just as much.
-    fn superseding_chain(&mut self, expired: &[Backup], keypair: &Keypair) -> Option<Vec<Backup>> {
-        let from = expired.iter().map(|old| old.after).min()?;
-        let heights: BTreeSet<Height> = expired.iter().map(|old| old.newest).collect();
-        let to = *heights.last()?;
-        let pairs = Pairs::of(&self.backups);
-        let is_next = |backup: &&Backup| {
-            backup.newest >= to && pairs.contains(backup) && !expired.contains(backup)
-        };
-        let next = self.backups.iter().filter(is_next).min_by_key(|pair| pair.newest)?.clone();
-        let mut lower = self.backups.clone();
-        lower.retain(|backup| backup.newest <= to);
-        // Every chain of an expired backup has a file that ends at such a height.
-        let is_shared = |height: Height| {
-            height < from && !lower.iter().any(|file| file.after < height && height < file.newest)
-        };
-        let target = self.target;
-        let mut blocks = BTreeMap::new();
-        let read = self.read(&next, |chain| {
-            blocks.clear();
-            let first = chain.iter().rposition(|file| is_shared(file.after)).unwrap_or(0);
-            let note = |record: &Record| note_block(record, &heights, &mut blocks);
-            replay_from((target, chain), first, keypair, note)
-        });
-        let (chain, ()) = read.ok()?;
-        let is_superseded = |old: &Backup| {
-            Tags::of(&old.name).is_some_and(|tags| blocks.get(&old.newest) == Some(&tags.tip))
-        };
-        expired.iter().all(is_superseded).then_some(chain)
-    }
-
-    /// Takes the highest intact backup of each branch out of `obsolete`. Returns the names of the
-    /// backups that have turned out to be unusable.
-    fn keep_branches(
-        &mut self,
-        obsolete: &mut Vec<Backup>,
-        keypair: Option<&Keypair>,
-    ) -> Result<BTreeSet<String>, Unusable> {
-        let mut blocks = BTreeMap::new();
-        // The blocks of each chain that stays, at the heights at which backups end.
-        let mut branches: Vec<BTreeMap<Height, Tag>> = Vec::new();
-        let heights: BTreeSet<Height> = self.backups.iter().map(|backup| backup.newest).collect();
-        let target = self.target;
-        let mut broken = BTreeSet::new();
-        for backup in self.ranked() {
-            let tip = match (Tags::of(&backup.name), keypair) {
-                (Some(tags), _) => Some(tags.tip),
-                (None, Some(key)) if obsolete.contains(&backup) => {
-                    last_block(target, &backup, key)?
-                }
-                (None, _) => None,
+    /// Plans to prune. It changes nothing. Without `keypair`, it goes by names and checksums, and
+    /// leaves whatever those do not settle.
+    pub fn plan_pruning(&self, retention: Retention, keypair: Option<&Keypair>) -> Pruning {
+        let oldest = self.now.saturating_sub(retention.seconds);
+        let spared = self.backups.iter().filter(|backup| backup.created < oldest).count();
+        let mut plan = Pruning { spared, ..Pruning::default() };
+        let Some(best) = self.best_whole(keypair) else { return plan };
+        let mut staying: Vec<_> = self.files().cloned().collect();
+        plan.main_chain.extend(chain(&staying, &best).into_iter().map(|file| file.name));
+        let mut candidates = self.expired(retention.seconds, &best);
+        candidates.extend(self.history.iter().cloned());
+        // A file is judged before those that may cover it.
+        candidates.sort_by_key(|it| (it.is_history(), it.newest, Reverse(it.after), it.recency()));
+        let mut intact = BTreeSet::new();
+        for file in candidates {
+            let is_covered = match keypair {
+                Some(keypair) => self.is_covered(&file, &staying, keypair),
+                None => staying.iter().filter(|other| other.contains(&file)).any(|other| {
+                    intact.contains(&other.name)
+                        || check(self.target, other, None).is_ok()
+                            && intact.insert(other.name.clone())
+                }),
             };
-            // A pruned node's chain lacks old blocks, and then counts as leading to them.
-            let leads_to_it = |blocks: &BTreeMap<Height, Tag>| {
-                blocks.get(&backup.newest).zip(tip).is_none_or(|(block, tip)| *block == tip)
-            };
-            if branches.iter().any(leads_to_it) {
-                continue;
+            let is_readable = |key| !file.is_history() && self.blocks(&file, key).is_intact;
+            if is_covered || retention.drops(file.newest, &best) {
+                staying.retain(|other| *other != file);
+                plan.removed.push(file);
+            } else if keypair.is_some_and(is_readable) {
+                plan.converted.push(file);
             }
-            let read = self.read(&backup, |chain| {
-                blocks.clear();
-                let Some(keypair) = keypair else { return verify_checksums(target, chain) };
-                let note = |record: &Record| note_block(record, &heights, &mut blocks);
-                replay_from((target, chain), 0, keypair, note)
+        }
+        let leaving = plan.removed.iter().chain(&plan.converted);
+        plan.spared -= leaving.filter(|it| !it.is_history() && it.created < oldest).count();
+        plan
+    }
+
+    /// Carries out `plan`, which was made with `keypair`.
+    pub fn prune(&self, plan: &Pruning, keypair: Option<&Keypair>) -> Result<(), BackupError> {
+        plan.removed.iter().try_for_each(|file| self.target.remove(&file.name))?;
+        for (backup, keypair) in plan.converted.iter().zip(keypair.into_iter().cycle()) {
+            // The blocks of an abandoned branch must not pass for the history of another.
+            let is_known = backup.stands_alone() || plan.main_chain.contains(&backup.name);
+            let branch = if is_known { backup.branch() } else { new_branch()? };
+            self.convert(backup, Stamp { branch, ..backup.stamp().unwrap_or_default() }, keypair)?;
+            self.target.remove(&backup.name)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the best backup that is intact, stands alone and has its files.
+    fn best_whole(&self, keypair: Option<&Keypair>) -> Option<Backup> {
+        let is_whole = |backup: &Backup| {
+            backup.stands_alone()
+                && check(self.target, backup, keypair).is_ok()
+                && !matches!(Attached::of(self.target, backup, keypair), Attached::Missing)
+        };
+        let Some(keypair) = keypair else { return self.ranked().into_iter().find(is_whole) };
+        let mut remaining = self.backups.clone();
+        std::iter::from_fn(|| self.take_best(&mut remaining, keypair)).find(is_whole)
+    }
+
+    /// Returns the backups that are past `seconds` or thinned out, except for the `best` and the latest.
+    fn expired(&self, seconds: u64, best: &Backup) -> Vec<Backup> {
+        let (mut later, mut age) = (self.now, 0_u64);
+        let mut expired = Vec::new();
+        let mut has_earlier_release = false;
+        for (index, backup) in self.backups.iter().rev().enumerate() {
+            age = age.saturating_add(later.saturating_sub(backup.created).min(seconds / 4));
+            let is_thinned = index >= DENSE_BACKUPS
+                && backup.stamp().is_some_and(|stamp| stamp.is_scheduled)
+                && backup.created / HOUR == later / HOUR;
+            later = backup.created;
+            // The operator has chosen another name in order to keep the file.
+            let is_renamed = !super::name::is_original(&backup.name);
+            if (age > seconds || seconds == 0 || is_thinned) && index > 0 && backup != best {
+                expired.extend((!is_renamed).then(|| backup.clone()));
+            } else {
+                has_earlier_release |= backup.stamp().is_none() && !is_renamed;
+            }
+        }
+        // Those depend on each other, so they all go when the last one expires.
+        expired.retain(|backup| backup.stamp().is_some() || !has_earlier_release);
+        expired
+    }
+
+    /// Returns whether intact files among `others` have all blocks of `file`.
+    fn is_covered(&self, file: &Backup, others: &[Backup], keypair: &Keypair) -> bool {
+        // Only history outlasts history, and one long file replaces several short ones.
+        let mut others: Vec<_> = others.iter().filter(|other| *other != file).collect();
+        others.retain(|other| !file.is_history() || other.contains(file));
+        others.sort_by_key(|other| (!other.is_history(), Reverse(other.newest)));
+        let is_run_covered = |first: Height, mut last: (Height, Tag)| {
+            while last.0 >= first {
+                let (height, tag) = last;
+                let mut around =
+                    others.iter().filter(|it| it.after < height && height <= it.newest);
+                let found = around.find_map(|other| {
+                    let blocks = self.blocks(other, keypair);
+                    let (start, own) = blocks.run_up_to(height)?;
+                    (blocks.is_intact && own == tag).then_some((start, other))
+                });
+                last = match found {
+                    Some((start, _)) if start <= first => return true,
+                    Some((start, other)) if start == other.after.next() => match other.tags {
+                        Some(tags) => (other.after, tags.base),
+                        None => return false,
+                    },
+                    Some(_) | None => return false,
+                };
+            }
+            true
+        };
+        match file.tags {
+            Some(tags) if tags.stamp.is_some_and(|stamp| !stamp.has_gaps) => {
+                is_run_covered(file.after.next(), (file.newest, tags.tip))
+            }
+            // Blocks beyond damage are lost anyway, but a file that cannot be read may have any.
+            Some(_) | None => {
+                let blocks = self.blocks(file, keypair);
+                let is_damaged =
+                    || check(self.target, file, Some(keypair)).is_err_and(|it| it.is_damage());
+                (blocks.is_intact || is_damaged())
+                    && blocks.runs.iter().all(|(first, tags)| {
+                        let height = Height(first.0 + tags.len() as u64 - 1);
+                        tags.last().is_none_or(|tag| is_run_covered(*first, (height, *tag)))
+                    })
+            }
+        }
+    }
+
+    /// Stores the blocks of `backup` as a history file.
+    fn convert(&self, backup: &Backup, stamp: Stamp, keypair: &Keypair) -> Result<(), BackupError> {
+        let Self { target, origin, .. } = *self;
+        let mut records = Records::of_file(target, backup, keypair);
+        let genesis = &records.genesis()?;
+        let output = Output { target, genesis, keypair, origin, created: backup.created };
+        let mut records = records.peekable();
+        let base = match backup.tags {
+            Some(tags) => tags.base,
+            None => records.peek().and_then(parent_of).unwrap_or(origin.network).into(),
+        };
+        let mut draft = output.begin((backup.after, base), None)?;
+        records.try_for_each(|record| draft.push(record))?;
+        // The iteration hides its error, which must not cost the last blocks.
+        if draft.newest < backup.newest {
+            check(target, backup, Some(keypair))?;
+            return Err(BackupError::Damaged {
+                name: backup.name.clone(),
+                what: "it is incomplete",
             });
-            if read.is_err() {
-                broken.insert(backup.name.clone());
-            }
-            match read {
-                Ok((chain, ())) => {
-                    obsolete.retain(|old| !chain.contains(old));
-                    branches.push(blocks.clone());
-                }
-                // A copy of its damaged file may turn up.
-                Err(error) if error.is_permanent() && branches.is_empty() => {
-                    let chain = chain(&self.backups, &backup).unwrap_or_default();
-                    obsolete.retain(|old| *old != backup && !chain.contains(old));
-                }
-                Err(error) if error.is_permanent() => {}
-                Err(error) => return Err(error),
-            }
         }
-        Ok(broken)
+        draft.commit(stamp, HISTORY_EXTENSION).map(drop)
     }
+}
 
-    /// Returns the best backup with an attachment that is not `broken`, and the best one with a
-    /// private network's keys. They differ if the node has run without its keys. Also returns those
-    /// that may be either, because their attachments cannot be read now.
-    fn with_secrets(&self, broken: &BTreeSet<String>, keypair: Option<&Keypair>) -> Vec<Backup> {
-        let mut unknown = Vec::new();
-        let mut whole = None;
-        let mut private = None;
-        for backup in self.ranked() {
-            let may_have_keys = match Attached::of(self.target, &backup, keypair) {
-                Attached::Intact(files) => files.iter().any(|name| name == NETWORK_KEYS),
-                Attached::Encrypted => true,
-                Attached::Missing | Attached::Unreadable(BackupError::Damaged { .. }) => continue,
-                Attached::Unreadable(_) => {
-                    unknown.push(backup);
-                    continue;
-                }
-            };
-            whole = whole.or_else(|| (!broken.contains(&backup.name)).then(|| backup.clone()));
-            private = private.or(may_have_keys.then_some(backup));
-            if whole.is_some() && private.is_some() {
-                break;
-            }
-        }
-        whole.into_iter().chain(private).chain(unknown).collect()
-    }
+/// Returns the hash of the block before the one in `record`.
+fn parent_of(record: &Record) -> Option<BlockHash> {
+    let Entry::Decided(decided) = Entry::from_bytes(&record.bytes).ok()? else { return None };
+    Some(decided.block.header.parent.hash)
+}
 
-    fn expired(&self, retention: Retention) -> Vec<Backup> {
-        let pairs = Pairs::of(&self.backups);
-        let mut cumulative = self.ranked();
-        cumulative.retain(|backup| pairs.is_cumulative(backup));
-        cumulative.dedup_by(|one, other| one.is_same_as(other));
-        let latest = self.latest();
-        unneeded(&self.backups, |backup| match retention {
-            _ if Some(backup) == latest => true,
-            Retention::Seconds(seconds) => backup.created >= self.now.saturating_sub(seconds),
-            Retention::Full(count) => {
-                let lowest = cumulative.get(count.saturating_sub(1));
-                lowest.is_none_or(|lowest| self.rank(backup) >= self.rank(lowest))
-            }
-        })
+impl Backup {
+    /// Returns whether the names show that it has all blocks of `other`, and stays as long.
+    fn contains(&self, other: &Self) -> bool {
+        let stamps = self.stamp().zip(other.stamp());
+        self != other
+            && (self.is_history() || !other.is_history())
+            && stamps.is_some_and(|(own, other)| own.branch == other.branch && !own.has_gaps)
+            && self.after <= other.after
+            && other.newest <= self.newest
     }
 }

@@ -1,177 +1,24 @@
-//! Reads a chain of backups, and verifies it by replay.
+//! Reads a chain of files as one sequence of records. After a gap, it continues at the next snapshot.
 
-use std::io::{self, BufRead as _, BufReader};
+use std::collections::VecDeque;
+use std::fmt;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::node::StartError;
-use bitcraps_protocol::wire::Hash;
 
-use super::file::{GENESIS, RECORD, Reader};
-use super::name::{Tag, Tags, checksum};
+use super::file::{ATTACHMENT, GENESIS, RECORD, Reader, VERSION};
 use super::{Backup, BackupError, Target};
-use crate::journal::{self, JournalError, Tip};
+use crate::journal::{SnapshotFilter, Tip};
+use crate::rescue::grouped;
 
-/// An error from [`verify`].
-#[derive(Debug, thiserror::Error)]
-pub enum Unusable {
-    /// The backup cannot be read.
-    #[error(transparent)]
-    Backup(#[from] BackupError),
-    /// The backup is readable, but a node cannot start from it.
-    #[error("cannot start a node from {name}: {reason}")]
-    Refused {
-        /// The backup's name.
-        name: String,
-        /// The reason.
-        reason: String,
-    },
-}
+/// The fault of a file that does not lead to the next one. It may be intact.
+pub(super) const OTHER_BRANCH: &str = "it belongs to another branch";
 
-/// The tip of the chain in a verified backup.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified {
-    /// The network's genesis.
-    pub genesis: Genesis,
-    /// The height of the last block.
-    pub height: Height,
-    /// The state root after that block, which matches the block's header.
-    pub state_root: Hash,
-}
-
-impl From<JournalError> for Unusable {
-    fn from(error: JournalError) -> Self {
-        Self::Backup(error.into())
-    }
-}
-
-impl Unusable {
-    /// Returns whether the backups are at fault, so that a retry would not help.
-    pub(crate) fn is_permanent(&self) -> bool {
-        self.culprit().is_some() || matches!(self, Self::Backup(BackupError::Missing { .. }))
-    }
-
-    /// Returns the name of the damaged backup, if that is the cause.
-    pub(super) fn culprit(&self) -> Option<&str> {
-        match self {
-            Self::Refused { name, .. }
-            | Self::Backup(BackupError::Damaged { name, .. } | BackupError::NotBackup { name }) => {
-                Some(name)
-            }
-            Self::Backup(_) => None,
-        }
-    }
-}
-
-/// Verifies the last backup of `chain`, and those it depends on, by replaying them as a starting
-/// node would.
-///
-/// Checks every state root against its block's header. Does not re-verify the votes.
-pub fn verify(backups: (&dyn Target, &[Backup]), keypair: &Keypair) -> Result<Verified, Unusable> {
-    replay(backups, keypair, |_| {}, |_| true)
-}
-
-/// Like [`verify`], but begins at a snapshot in the backup at the index `first`. Passes each record
-/// of that backup and the later ones to `visit`, possibly twice.
-pub(super) fn replay_from(
-    (target, chain): (&dyn Target, &[Backup]),
-    first: usize,
-    keypair: &Keypair,
-    mut visit: impl FnMut(&Record),
-) -> Result<(), Unusable> {
-    if first > 0 {
-        let end = chain[first].newest;
-        let is_start =
-            |record: &Record| matches!(record.label, Label::Base { height, .. } if height <= end);
-        if replay((target, &chain[first..]), keypair, &mut visit, is_start).is_ok() {
-            return Ok(());
-        }
-    }
-    // It may only lack a snapshot, so the whole chain decides.
-    replay((target, chain), keypair, visit, |_| true).map(drop)
-}
-
-/// Replays the records from the first that `is_start`, and passes all records to `visit`.
-fn replay(
-    (target, chain): (&dyn Target, &[Backup]),
-    keypair: &Keypair,
-    visit: impl FnMut(&Record),
-    is_start: impl Fn(&Record) -> bool,
-) -> Result<Verified, Unusable> {
-    let name = chain.last().map(|last| last.name.clone()).unwrap_or_default();
-    let refused = |reason: String| Unusable::Refused { name: name.clone(), reason };
-    let mut records = Records::open(target, chain, keypair);
-    let genesis = Genesis::decode(&records.genesis()?);
-    let genesis = genesis.map_err(|malformed| refused(format!("its genesis {malformed}")))?;
-    genesis.check().map_err(|refusal| refused(refusal.to_string()))?;
-    if chain.iter().any(|backup| backup.origin.network != genesis.network()) {
-        return Err(refused("its genesis belongs to another network".into()));
-    }
-    let replayed = records.by_ref().inspect(visit).skip_while(|record| !is_start(record));
-    let node = journal::start(&genesis, replayed);
-    let newest = records.finish()?;
-    let node = node.map_err(|StartError(reason)| refused(reason))?;
-    let status = node.status();
-    if status.height < newest {
-        return Err(refused(format!("it only reaches height {}", status.height)));
-    }
-    Ok(Verified { genesis, height: status.height, state_root: node.state().root() })
-}
-
-/// Compares each backup with the checksum in its name, which needs no key.
-pub(super) fn verify_checksums(target: &dyn Target, chain: &[Backup]) -> Result<(), Unusable> {
-    for Backup { name, .. } in chain {
-        let damaged =
-            || BackupError::Damaged { name: name.clone(), what: "it has no valid checksum" };
-        let expected = Tags::of(name).ok_or_else(damaged)?.file;
-        let mut file = BufReader::new(target.open(name)?);
-        let mut hasher = checksum();
-        loop {
-            match file.fill_buf() {
-                Ok([]) => break,
-                Ok(bytes) => hasher.update(bytes),
-                Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(damaged())?,
-                Err(error) => Err(BackupError::io(name, "read")(error))?,
-            };
-            file.consume(file.buffer().len());
-        }
-        if Tag::from(Hash::from(&mut hasher)) != expected {
-            return Err(damaged().into());
-        }
-    }
-    Ok(())
-}
-
-/// Reads the tag of a backup's last block; `None` if it is damaged or has no block.
-pub(super) fn last_block(
-    target: &dyn Target,
-    backup: &Backup,
-    keypair: &Keypair,
-) -> Result<Option<Tag>, Unusable> {
-    let mut records = Records::open(target, std::slice::from_ref(backup), keypair);
-    records.by_ref().for_each(drop);
-    match records.failure.map(Unusable::from) {
-        None => Ok(records.tip.map(|tip| tip.hash.into())),
-        Some(error) if error.is_permanent() => Ok(None),
-        Some(error) => Err(error),
-    }
-}
-
-/// Reads the height of a backup's newest block, whatever its name says. Damage ends the reading, and
-/// is left for [`verify`] to report. Returns `None` if the file cannot be read.
-pub(super) fn content_height(
-    target: &dyn Target,
-    backup: &Backup,
-    keypair: &Keypair,
-) -> Option<Height> {
-    let mut records = Records::open(target, std::slice::from_ref(backup), keypair);
-    records.by_ref().for_each(drop);
-    let is_readable = records.failure.is_none_or(|error| Unusable::from(error).is_permanent());
-    is_readable.then_some(records.newest.max(backup.after))
-}
+/// The old blocks that a chain of backups lacks: the first and the last of each gap.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Missing(pub Vec<(Height, Height)>);
 
 /// An iterator over the records in a chain of backups, which authenticates them as it reads. An
 /// error ends the iteration and is returned by [`finish`](Self::finish).
@@ -180,40 +27,63 @@ pub struct Records<'a> {
     waiting: Vec<Backup>,
     keypair: Keypair,
     reader: Option<Reader<'a>>,
-    snapshots: journal::SnapshotFilter,
+    /// The height and the last block of the current file so far.
+    in_file: (Height, Option<Tip>),
+    snapshots: SnapshotFilter,
+    /// The search for a snapshot, while blocks are missing before the current file.
+    search: Option<Search>,
+    /// Whether the records must replay. Otherwise they are returned as they are stored.
+    is_chain: bool,
+    ready: VecDeque<Record>,
     genesis: Option<Vec<u8>>,
-    newest: Height,
     tip: Option<Tip>,
+    missing: Missing,
     failure: Option<BackupError>,
 }
 
+/// Releases up to 0.8.0 stored a snapshot some blocks after its checkpoint.
+struct Search {
+    /// The first file after the gap.
+    first: Backup,
+    /// The latest checkpoint's height, and the blocks and ends of epochs since.
+    checkpoint: Option<(Height, Vec<Entry>)>,
+}
+
 impl<'a> Records<'a> {
-    /// Opens a chain of backups in `target`.
+    /// Opens a [`chain`](super::chain) of files in `target`.
     pub fn open(target: &'a dyn Target, chain: &[Backup], keypair: &Keypair) -> Self {
         Self {
             target,
             waiting: chain.iter().rev().cloned().collect(),
             keypair: keypair.clone(),
             reader: None,
-            snapshots: journal::SnapshotFilter::default(),
+            in_file: (Height(0), None),
+            snapshots: SnapshotFilter::default(),
+            search: None,
+            is_chain: true,
+            ready: VecDeque::new(),
             genesis: None,
-            newest: Height(0),
             tip: None,
+            missing: Missing::default(),
             failure: None,
         }
     }
 
+    /// Opens one file, whose records need not replay.
+    pub(super) fn of_file(target: &'a dyn Target, file: &Backup, keypair: &Keypair) -> Self {
+        Self { is_chain: false, ..Self::open(target, std::slice::from_ref(file), keypair) }
+    }
+
     /// Reads the genesis, which precedes the first record.
     pub fn genesis(&mut self) -> Result<Vec<u8>, BackupError> {
-        let first = self.advance()?;
-        assert!(first.is_none() || self.genesis.is_some(), "records come after the genesis");
+        while self.genesis.is_none() && self.advance()? {}
         self.genesis.clone().ok_or_else(|| BackupError::NotBackup { name: "it".into() })
     }
 
     /// Reads the rest. Returns the newest block's height, or the error that ended iteration.
     pub fn finish(mut self) -> Result<Height, BackupError> {
         while self.next().is_some() {}
-        self.failure.take().map_or(Ok(self.newest), Err)
+        self.failure.take().map_or(Ok(self.in_file.0), Err)
     }
 
     /// Returns the highest block so far.
@@ -221,64 +91,138 @@ impl<'a> Records<'a> {
         self.tip
     }
 
-    /// Returns the next record, or `None` at the end and once after the first genesis.
-    fn advance(&mut self) -> Result<Option<Record>, BackupError> {
-        loop {
-            let Some(reader) = &mut self.reader else {
-                let Some(backup) = self.waiting.pop() else { return Ok(None) };
-                self.reader = Some(Reader::open(self.target, &backup, &self.keypair)?);
-                continue;
-            };
-            let item = reader.item()?;
-            let damaged = |what| BackupError::Damaged { name: reader.backup.name.clone(), what };
-            match item {
-                Some((GENESIS, bytes)) => {
-                    let is_first = self.genesis.is_none();
-                    if self.genesis.get_or_insert_with(|| bytes.clone()) != &bytes {
-                        return Err(damaged("it belongs to another network"));
-                    }
-                    if is_first {
-                        return Ok(None);
-                    }
-                }
-                Some((RECORD, _)) if self.genesis.is_none() => {
-                    return Err(damaged("it does not begin with a genesis"));
-                }
-                Some((RECORD, bytes)) => {
-                    let entry = Entry::from_bytes(&bytes)
-                        .map_err(|_| damaged("this version cannot read one of its records"))?;
-                    if !self.snapshots.keeps(&entry) {
-                        continue;
-                    }
-                    let tips = Tip::of_entry(&entry).into_iter().chain(self.tip);
-                    self.tip = tips.max_by_key(|tip| tip.height);
-                    let record = entry.without_votes().to_record();
-                    if let Label::Block(height) = record.label {
-                        self.newest = self.newest.max(height);
-                    }
-                    return Ok(Some(record));
-                }
-                Some(_) => {
-                    return Err(damaged("it contains an unknown item type"));
-                }
-                None => {
-                    if let Some(tags) = Tags::of(&reader.backup.name) {
-                        // It may end with a snapshot, which older names do not count.
-                        let tip = self.tip.unwrap_or(Tip::genesis(reader.backup.origin.network));
-                        self.newest = tip.height;
-                        if tags.tip != tip.hash.into() {
-                            return Err(damaged(
-                                "the block in its name does not match its content",
-                            ));
-                        }
-                    }
-                    if self.newest != reader.backup.newest {
-                        return Err(damaged("the height in its name does not match its content"));
-                    }
-                    self.reader = None;
+    /// Returns the gaps so far.
+    pub(crate) const fn missing(&self) -> &Missing {
+        &self.missing
+    }
+
+    fn height(&self) -> Height {
+        self.tip.map_or(Height(0), |tip| tip.height)
+    }
+
+    /// Reads one item, or opens or closes a file. Returns `false` at the end.
+    fn advance(&mut self) -> Result<bool, BackupError> {
+        let Some(reader) = &mut self.reader else { return self.open_next() };
+        match reader.item()? {
+            Some((GENESIS, bytes)) => {
+                if self.genesis.get_or_insert_with(|| bytes.clone()) != &bytes {
+                    return Err(reader.damaged("it belongs to another network"));
                 }
             }
+            Some(_) if self.genesis.is_none() => {
+                return Err(reader.damaged("it does not begin with a genesis"));
+            }
+            Some((ATTACHMENT, _)) if reader.version == VERSION => {}
+            Some((RECORD, bytes)) => {
+                let entry = Entry::from_bytes(&bytes)
+                    .map_err(|_| reader.damaged("this version cannot read one of its records"))?;
+                self.add(entry)?;
+            }
+            Some(_) => return Err(reader.damaged("it contains an unknown item type")),
+            None => self.close()?,
         }
+        Ok(true)
+    }
+
+    fn open_next(&mut self) -> Result<bool, BackupError> {
+        let Some(file) = self.waiting.pop() else {
+            return self.search.take().map_or(Ok(false), |Search { first, .. }| {
+                Err(BackupError::Missing { name: first.name, height: first.after })
+            });
+        };
+        if self.is_chain && file.after > self.in_file.0 {
+            self.search = Some(Search { first: file.clone(), checkpoint: None });
+        }
+        self.in_file = (file.after, None);
+        self.reader = Some(Reader::open(self.target, &file, &self.keypair)?);
+        Ok(true)
+    }
+
+    /// Compares the file that has ended with its name.
+    fn close(&mut self) -> Result<(), BackupError> {
+        let Some(reader) = self.reader.take() else { return Ok(()) };
+        if let Some(tags) = reader.backup.tags {
+            let (height, tip) = &mut self.in_file;
+            // It may end with a snapshot, which older names do not count.
+            *height = tip.map_or(*height, |tip| tip.height);
+            if tags.tip != tip.map_or(tags.base, |tip| tip.hash.into()) {
+                return Err(reader.damaged("the block in its name does not match its content"));
+            }
+        }
+        if self.in_file.0 != reader.backup.newest {
+            return Err(reader.damaged("the height in its name does not match its content"));
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, entry: Entry) -> Result<(), BackupError> {
+        let snapshot = self.snapshots.add(&entry);
+        // A start then falls back to the previous snapshot.
+        if snapshot.is_none() && matches!(entry, Entry::Snapshot(_)) {
+            return Ok(());
+        }
+        let tip = Tip::of_entry(&entry);
+        if let Some(tip) = tip.filter(|tip| tip.height > self.in_file.0) {
+            let is_block = matches!(entry, Entry::Decided(_));
+            let known = self.in_file.1.filter(|known| known.height > tip.height);
+            self.in_file =
+                (if is_block { tip.height } else { self.in_file.0 }, known.or(Some(tip)));
+        }
+        match (&mut self.search, entry) {
+            (None, entry) => self.push(entry),
+            (Some(search), Entry::Base { header, .. } | Entry::BaseInEpoch { header, .. }) => {
+                search.checkpoint = Some((header.height, Vec::new()));
+            }
+            (Some(search), Entry::Snapshot(certified)) => {
+                let height = certified.header.height;
+                let found = search.checkpoint.take_if(|(at, _)| *at == height);
+                if let Some(((_, later), snapshot)) = found.zip(snapshot) {
+                    self.search = None;
+                    self.push(snapshot.checkpoint());
+                    snapshot.into_entries().chain(later).for_each(|entry| self.push(entry));
+                }
+            }
+            (Some(_), Entry::Part { .. }) => {}
+            (Some(search), entry) => search.checkpoint.iter_mut().for_each(|(_, later)| {
+                later.push(entry.clone());
+            }),
+        }
+        tip.map_or(Ok(()), |tip| self.hand_over(tip))
+    }
+
+    /// Leaves the current file at `tip`, if the next one has all that follows it.
+    fn hand_over(&mut self, tip: Tip) -> Result<(), BackupError> {
+        let Some((reader, next)) = self.reader.as_ref().zip(self.waiting.last()) else {
+            return Ok(());
+        };
+        let overlaps = next.stands_alone() || next.after < reader.backup.newest;
+        if tip.height != next.after || !overlaps && !next.is_history() {
+            return Ok(());
+        }
+        if next.tags.is_some_and(|tags| tags.base != tip.hash.into()) {
+            return Err(reader.damaged(OTHER_BRANCH));
+        }
+        self.in_file.0 = tip.height;
+        self.reader = None;
+        Ok(())
+    }
+
+    fn push(&mut self, mut entry: Entry) {
+        if let Entry::Base { header, follows } | Entry::BaseInEpoch { header, follows, .. } =
+            &mut entry
+        {
+            // A file's first snapshot cannot know whether the blocks before it are there.
+            *follows |= self.is_chain && self.tip.is_some_and(|tip| tip.hash == header.hash());
+        }
+        let tip = Tip::of_entry(&entry);
+        let record = entry.without_votes().to_record();
+        if let Label::Whole(height) = record.label
+            && height > self.height()
+        {
+            self.missing.0.push((self.height().next(), height));
+        }
+        self.tip = tip.into_iter().chain(self.tip).max_by_key(|tip| tip.height);
+        self.ready.push_back(record);
     }
 }
 
@@ -286,17 +230,57 @@ impl Iterator for Records<'_> {
     type Item = Record;
 
     fn next(&mut self) -> Option<Record> {
-        if self.failure.is_some() {
-            return None;
+        while self.ready.is_empty() && self.failure.is_none() {
+            match self.advance() {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(failure) => self.failure = Some(failure),
+            }
         }
-        let mut advanced = self.advance();
-        if self.reader.is_some() && matches!(advanced, Ok(None)) {
-            // That was the genesis.
-            advanced = self.advance();
-        }
-        advanced.unwrap_or_else(|failure| {
-            self.failure = Some(failure);
-            None
+        self.ready.pop_front()
+    }
+}
+
+/// Reads the height of a backup's newest block, whatever its name says. Damage ends the reading, and
+/// is left for a verification to report. Returns `None` if the file cannot be read.
+pub(super) fn content_height(
+    target: &dyn Target,
+    backup: &Backup,
+    keypair: &Keypair,
+) -> Option<Height> {
+    let mut records = Records::of_file(target, backup, keypair);
+    records.by_ref().for_each(drop);
+    let is_readable = records.failure.is_none_or(|error| error.is_damage());
+    is_readable.then_some(records.in_file.0.max(backup.after))
+}
+
+impl Missing {
+    /// Returns the number of blocks.
+    pub fn count(&self) -> u64 {
+        self.0.iter().map(|(first, last)| last.0 - first.0 + 1).sum()
+    }
+
+    /// Returns the gaps as numbers.
+    pub fn heights(&self) -> Vec<[u64; 2]> {
+        self.0.iter().map(|(first, last)| [first.0, last.0]).collect()
+    }
+
+    /// Describes the loss, if there is any.
+    pub fn warning(&self) -> Option<String> {
+        (!self.0.is_empty()).then(|| {
+            format!(
+                "the backups lack the old blocks {self}. No chips are affected, but their rolls have \
+                 no receipts, and `history` omits them"
+            )
         })
+    }
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let gap = |(first, last): &(Height, Height)| {
+            format!("{} to {}", grouped(first.0), grouped(last.0))
+        };
+        formatter.write_str(&self.0.iter().map(gap).collect::<Vec<_>>().join(", "))
     }
 }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_api::user_file;
 
-use super::attachment::{MAX_BYTES, attachment_name, orphaned_attachments};
-use super::{BackupError, EXTENSION, HEADER_BYTES, Header};
+use super::attachment::{SEPARATE_BYTES, attachment_name, orphaned_attachments};
+use super::{BackupError, HEADER_BYTES, Header, is_listed};
 use crate::path_mistake::Mistake;
 use crate::{access, files};
 
@@ -20,9 +20,14 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Returns its location, for messages.
     fn place(&self) -> String;
 
-    /// Lists all backups in any order, each with its header or a read error. The list is empty if
-    /// the location does not exist yet.
+    /// Lists all [backups and history files](is_listed) in any order, each with its header or a read
+    /// error. The list is empty if the location does not exist yet.
     fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError>;
+
+    /// Lists only their names. Every backup calls it, so it should not read each file.
+    fn list_names(&self) -> Result<Vec<String>, BackupError> {
+        Ok(self.list()?.into_iter().filter_map(|found| Some(found.ok()?.name)).collect())
+    }
 
     /// Starts writing a backup, which is stored only once it is [finished](Unfinished::finish).
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError>;
@@ -35,7 +40,7 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Opens a backup for reading. Read errors of the kind `InvalidData` mean that it is damaged.
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError>;
 
-    /// Removes a backup, with its attachment.
+    /// Removes a file, with any attachment beside it.
     fn remove(&self, name: &str) -> Result<(), BackupError>;
 
     /// Lists the unfinished backups started before `began` (Unix seconds), and the attachments
@@ -45,20 +50,7 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Removes one of the [`leftovers`](Self::leftovers).
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError>;
 
-    /// Returns whether an attachment can be written before its backup is
-    /// [finished](Unfinished::finish). Only that order ensures that every backup has its secrets.
-    fn accepts_attachment_first(&self) -> bool {
-        false
-    }
-
-    /// Stores the attachment of the backup `name`: encrypted secrets of at most 8 MiB, such as a
-    /// private network's keys. By default it is dropped, so that a restore lacks them.
-    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        let _ = (name, bytes);
-        Ok(())
-    }
-
-    /// Reads the attachment of the backup `name`, if it has one.
+    /// Reads the attachment that releases 0.5.0 to 0.8.0 have stored beside the backup `name`.
     fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
         let _ = name;
         Ok(None)
@@ -135,7 +127,11 @@ impl Target for Directory {
             };
             Ok(Found { name, header, bytes })
         };
-        Ok(self.names(EXTENSION)?.into_iter().map(found).collect())
+        Ok(self.list_names()?.into_iter().map(found).collect())
+    }
+
+    fn list_names(&self) -> Result<Vec<String>, BackupError> {
+        Ok(self.names("")?.into_iter().filter(|name| is_listed(name)).collect())
     }
 
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
@@ -178,23 +174,9 @@ impl Target for Directory {
         files::ignore_missing(files::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
     }
 
-    fn accepts_attachment_first(&self) -> bool {
-        true
-    }
-
-    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        let path = self.0.join(attachment_name(name));
-        let written = files::create_whole(&path, bytes);
-        if written.is_err() {
-            // If it cannot be removed, it is listed as a leftover.
-            let _ = files::remove_file(files::unfinished(&path));
-        }
-        written.map_err(BackupError::at(&path, "create"))
-    }
-
     fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
         let path = self.0.join(attachment_name(name));
-        match user_file::read(&path, MAX_BYTES) {
+        match user_file::read(&path, SEPARATE_BYTES) {
             Err(error) if error.cause.kind() == io::ErrorKind::NotFound => Ok(None),
             read => read.map(Some).map_err(|error| BackupError::at(&path, "read")(error.cause)),
         }

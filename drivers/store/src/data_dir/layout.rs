@@ -84,8 +84,8 @@ pub struct Row {
     pub is_secret: bool,
     /// Their place in a backup.
     pub saved: Saved,
-    /// Whether they are entries of an export's archive. Releases up to 0.5.0 refuse other entries,
-    /// so a new file must travel in the attachment.
+    /// Whether they are exported even if they are not attached. Exports of releases up to 0.8.0 have
+    /// them as entries of the archive.
     pub(crate) is_archived: bool,
 }
 
@@ -105,9 +105,9 @@ pub enum Scope {
 pub enum Saved {
     /// It is not backed up.
     No,
-    /// It is rebuilt from the `.backup` files.
+    /// It is rebuilt from the blocks.
     Chain,
-    /// It is in the attachment, `.files`.
+    /// It is in the attachment.
     Attached(Rule),
 }
 
@@ -130,6 +130,12 @@ pub enum Rule {
     Own,
     /// All copies, one after the other, unless the data directory is up to date.
     Joined,
+}
+
+impl Saved {
+    pub(crate) const fn is_attached(self) -> bool {
+        matches!(self, Self::Attached(_))
+    }
 }
 
 impl Row {
@@ -188,11 +194,6 @@ pub fn find(path: &str) -> Option<&'static Row> {
         None => *name == path,
     };
     TABLE.iter().find(|row| row.names.iter().any(is_match))
-}
-
-/// Returns whether `path` has a secret that no passphrase protects in the data directory.
-pub fn is_unsealed_secret(path: &str) -> bool {
-    path != "identity" && find(path).is_some_and(|row| row.is_secret)
 }
 
 /// Returns the names without a `*` that belong to `scope`.

@@ -26,6 +26,8 @@ pub(crate) struct Salvage {
     covered: Height,
     /// Whether a search for a snapshot above `tip` has failed.
     is_exhausted: bool,
+    /// The last block before the first ones that damage has cost, as opposed to a recorded gap.
+    pub(crate) damaged_after: Option<Height>,
     snapshots: SnapshotFilter,
     ready: VecDeque<Record>,
 }
@@ -38,7 +40,8 @@ pub(crate) struct SnapshotFilter {
     parts: Vec<Part>,
 }
 
-struct Snapshot {
+/// A snapshot that matches its block.
+pub(crate) struct Snapshot {
     certified: Certified,
     parts: Vec<Part>,
     /// The end of the previous epoch.
@@ -54,8 +57,42 @@ impl Salvage {
             epoch: tip.epoch,
             covered: tip.height,
             is_exhausted: false,
+            damaged_after: None,
             snapshots: SnapshotFilter::default(),
             ready: VecDeque::new(),
+        }
+    }
+
+    /// Reads the first intact snapshot at or above `height`, if there is one, and what follows it.
+    pub(crate) fn from_snapshot(
+        height: Height,
+        scanner: Scanner,
+    ) -> Result<Option<Self>, JournalError> {
+        let below = Height(height.0.saturating_sub(1));
+        let tip = Tip { height: below, ..Tip::genesis(scanner.origin.network) };
+        let mut records = Self::after(tip, scanner);
+        records.skip_to_snapshot();
+        if records.ready.is_empty() { records.finish().map(|_| None) } else { Ok(Some(records)) }
+    }
+
+    /// Reads the newest intact snapshot and what follows it, or else all blocks.
+    pub(crate) fn from_newest_snapshot(scanner: Scanner) -> Result<Self, JournalError> {
+        for height in scanner.checkpoints() {
+            if let Some(records) = Self::from_snapshot(height, scanner.rewound())? {
+                return Ok(records);
+            }
+        }
+        Ok(Self::after(Tip::genesis(scanner.origin.network), scanner))
+    }
+
+    /// Returns the block after which the records begin: that of a snapshot, if one comes first.
+    /// Call it before the iteration.
+    pub(crate) fn base(&mut self) -> Tip {
+        let before = self.tip;
+        self.fill();
+        match self.ready.front().map(|record| record.label) {
+            Some(Label::Base { .. }) => Tip::of_checkpoint(&self.ready[0]).unwrap_or(before),
+            Some(_) | None => before,
         }
     }
 
@@ -80,6 +117,7 @@ impl Salvage {
                 })
         };
         while !follows(self) && height > self.tip.height && !self.is_exhausted {
+            self.damaged_after.get_or_insert(self.tip.height);
             self.skip_to_snapshot();
         }
         if follows(self) {
@@ -110,10 +148,14 @@ impl Salvage {
         let Ok(entry) = Entry::from_bytes(&record.bytes) else { return };
         if let Some(snapshot) = self.snapshots.add(&entry) {
             self.add_snapshot(snapshot);
-        } else if let Label::Base { height, .. } = record.label {
+        } else if let Label::Base { height, follows } = record.label {
             if height == self.tip.height && height > self.covered {
                 self.push(entry);
             } else if height > self.tip.height && !self.is_exhausted {
+                // A journal that prunes its blocks begins with such a checkpoint.
+                if follows && self.tip.height > Height(0) {
+                    self.damaged_after.get_or_insert(self.tip.height);
+                }
                 self.skip_to_snapshot();
             }
         } else if let Entry::Ended(ended) = &entry
@@ -126,8 +168,8 @@ impl Salvage {
         }
     }
 
-    fn add_snapshot(&mut self, Snapshot { certified, parts, end }: Snapshot) {
-        let header = certified.header;
+    fn add_snapshot(&mut self, snapshot: Snapshot) {
+        let header = snapshot.certified.header;
         if header.height <= self.covered {
             return;
         }
@@ -135,16 +177,21 @@ impl Salvage {
         if header.height > self.tip.height {
             self.tip = Tip::of_header(&header);
             self.epoch = header.epoch;
-            self.push(match end.map(|end| Box::new(Ended { end, remembers: false })) {
-                None => Entry::Base { header, follows: false },
-                Some(ended) => Entry::BaseInEpoch { header, follows: false, ended },
-            });
+            self.push(snapshot.checkpoint());
         }
-        let block = header.hash();
-        for part in parts {
-            self.push(Entry::Part { block, part });
+        snapshot.into_entries().for_each(|entry| self.push(entry));
+    }
+
+    /// Reads on until a record is ready, or the journal ends.
+    fn fill(&mut self) {
+        while self.ready.is_empty()
+            && let Some(record) = self.scanner.next()
+        {
+            match record.label {
+                Label::Block(height) => self.add_block(height, record),
+                Label::Plain | Label::Base { .. } | Label::Whole(_) => self.add_other(&record),
+            }
         }
-        self.push(Entry::Snapshot(certified));
     }
 
     fn push(&mut self, entry: Entry) {
@@ -156,26 +203,31 @@ impl Iterator for Salvage {
     type Item = Record;
 
     fn next(&mut self) -> Option<Record> {
-        while self.ready.is_empty() {
-            let record = self.scanner.next()?;
-            match record.label {
-                Label::Block(height) => self.add_block(height, record),
-                Label::Plain | Label::Base { .. } | Label::Whole(_) => self.add_other(&record),
-            }
-        }
+        self.fill();
         self.ready.pop_front()
     }
 }
 
-impl SnapshotFilter {
-    /// Returns `false` for the closing record of a snapshot that does not match its block, so that
-    /// a start falls back to the previous one. Call it for every entry, in order.
-    pub(crate) fn keeps(&mut self, entry: &Entry) -> bool {
-        self.add(entry).is_some() || !matches!(entry, Entry::Snapshot(_))
+impl Snapshot {
+    /// Returns the checkpoint with which a chain continues at this snapshot after a gap.
+    pub(crate) fn checkpoint(&self) -> Entry {
+        let header = self.certified.header;
+        match self.end.clone().map(|end| Box::new(Ended { end, remembers: false })) {
+            None => Entry::Base { header, follows: false },
+            Some(ended) => Entry::BaseInEpoch { header, follows: false, ended },
+        }
     }
 
-    /// Returns the intact snapshot that `entry` completes, if any.
-    fn add(&mut self, entry: &Entry) -> Option<Snapshot> {
+    pub(crate) fn into_entries(self) -> impl Iterator<Item = Entry> {
+        let block = self.certified.header.hash();
+        let parts = self.parts.into_iter().map(move |part| Entry::Part { block, part });
+        parts.chain([Entry::Snapshot(self.certified)])
+    }
+}
+
+impl SnapshotFilter {
+    /// Returns the intact snapshot that `entry` completes, if any. Call it for every entry, in order.
+    pub(crate) fn add(&mut self, entry: &Entry) -> Option<Snapshot> {
         if let Entry::Part { block, part } = entry {
             if std::mem::replace(&mut self.block, *block) != *block {
                 self.parts.clear();

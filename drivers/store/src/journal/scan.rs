@@ -15,7 +15,7 @@ use super::{JournalError, Origin, checkpoints, segment_path, segments};
 #[derive(Debug)]
 pub(crate) struct Scanner {
     directory: PathBuf,
-    origin: Origin,
+    pub(super) origin: Origin,
     /// The unread segments, in reverse order.
     waiting: Vec<Position>,
     reader: Option<Reader>,
@@ -42,6 +42,11 @@ impl Scanner {
             self.waiting.truncate(index + 1);
         }
         self
+    }
+
+    /// Returns the heights of the checkpoints in the unread segments, newest first.
+    pub(super) fn checkpoints(&self) -> impl Iterator<Item = Height> {
+        self.waiting.iter().filter_map(|first| Some(checkpoints::at(&self.directory, *first)?.0))
     }
 
     /// Ends before the record at `end`.

@@ -52,6 +52,16 @@ impl Tip {
         Self::of_entry(&Entry::from_bytes(&record.bytes).ok()?)
     }
 
+    /// Returns the block of the checkpoint that `record` is, if it is one.
+    pub(crate) fn of_checkpoint(record: &Record) -> Option<Self> {
+        let (Entry::Base { header, .. } | Entry::BaseInEpoch { header, .. }) =
+            Entry::from_bytes(&record.bytes).ok()?
+        else {
+            return None;
+        };
+        Some(Self::of_header(&header))
+    }
+
     /// Returns the final block at `height`, if the journal at `directory` has it.
     pub(crate) fn find(
         directory: &Path,

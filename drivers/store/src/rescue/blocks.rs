@@ -1,7 +1,8 @@
-//! Finds the best chain of a game: the repaired journal, or else the highest intact backup of the
-//! journal's branch, followed by the later blocks that are still readable in a damaged journal.
-//! It changes nothing.
+//! Finds the best chain of a game: the repaired journal, or else the intact backup that was played
+//! last and does not contradict the journal, followed by the later blocks that are still readable in
+//! a damaged journal. It changes nothing.
 
+use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
@@ -10,7 +11,9 @@ use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 
 use super::facts::{Effect, Role};
-use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};
+use crate::backup::{
+    Backup, BackupError, Candidate, Catalog, Missing, Records, Target, Unusable, claimed_height,
+};
 use crate::data_dir::DataDir;
 use crate::history;
 use crate::journal::{
@@ -35,11 +38,14 @@ pub(super) struct Splice<'a> {
 }
 
 /// A splice that could replace the journal.
-struct Candidate<'a> {
+struct Offer<'a> {
     splice: Splice<'a>,
+    /// The index of its catalog, and its backup there.
+    from: (usize, Backup),
     height: Height,
     /// The number of the journal's blocks that the splice lacks.
     lost_blocks: u64,
+    missing: Missing,
 }
 
 /// Searches the game's journals and `catalogs`. Returns `None` if the journal has nothing to gain.
@@ -57,41 +63,51 @@ pub(super) fn find<'a>(
         return Err(JournalError::Foreign { path: directory, origin: found }.into());
     }
     let repair = Repair::plan(data_dir, Some(genesis), None)?;
-    let (mut height, mut lost_blocks) = (repair.height(), repair.lost_blocks);
-    let mut known = history::indexed_height(data_dir.directory(), origin.network);
-    let is_useful = repair.is_needed() && height > Height(0);
-    let mut source = is_useful.then(|| Source::Journal(Box::new(repair)));
-    for catalog in catalogs.iter_mut() {
-        known = known.max(catalog.height());
-        if let Some(candidate) = Splice::find(catalog, keypair, &directory)?
-            && candidate.height > height
+    let mut faults = Vec::new();
+    let mut best: Option<Offer<'a>> = None;
+    for index in 0..catalogs.len() {
+        let offer = Offer::find(catalogs, index, keypair, &directory, &mut faults)?;
+        if let Some(offer) = offer.filter(|offer| offer.height > repair.height())
+            && best.as_ref().map_or(Ok(true), |best| offer.beats(best, catalogs, keypair))?
         {
-            (height, lost_blocks) = (candidate.height, candidate.lost_blocks);
-            source = Some(Source::Backups(Box::new(candidate.splice)));
-        }
-        for error in catalog.unreadable.drain(..) {
-            let claimed = claimed_height(&error).unwrap_or_default();
-            // The next attempt may be able to read it.
-            if claimed > height && matches!(error, BackupError::Io { .. }) {
-                return Err(error.into());
-            }
-            known = known.max(claimed);
+            best = Some(offer);
         }
     }
-    let Some(source) = source else { return Ok(None) };
-    let latest = catalogs.iter().filter_map(|catalog| Some((catalog.target, catalog.latest()?)));
-    let latest = latest.max_by_key(|(_, backup)| backup.created);
+    let height = best.as_ref().map_or(repair.height(), |best| best.height);
+    let mut known = history::indexed_height(data_dir.directory(), origin.network);
+    for error in catalogs.iter_mut().flat_map(|catalog| catalog.unreadable.drain(..)) {
+        let claimed = claimed_height(&error).unwrap_or_default();
+        // The next attempt may be able to read it.
+        if claimed > height && matches!(error, BackupError::Io { .. }) {
+            return Err(error.into());
+        }
+        known = known.max(claimed);
+        faults.extend((claimed > height).then(|| error.to_string()));
+    }
     let mut other_branch = None;
-    let start = |records: &mut dyn Iterator<Item = Record>| {
-        let compare = |record: &Record| {
-            if let Some(((target, backup), tip)) = latest.zip(Tip::of_record(record))
-                && backup.contradicts(tip)
-            {
-                other_branch = Some((target.place(), backup.name.clone()));
-            }
+    for catalog in catalogs.iter() {
+        let forks = |backup: &Backup| {
+            let other = Candidate { catalog, backup };
+            best.as_ref().is_some_and(|best| best.candidate(catalogs).forks(other, keypair))
         };
-        journal::start(genesis, records.inspect(compare))
+        let played = catalog.best(&catalog.backups, keypair).filter(|backup| !forks(backup));
+        known = known.max(played.map(|backup| backup.newest).unwrap_or_default());
+        let highest =
+            catalog.ranked().into_iter().next().filter(|it| it.newest > height && forks(it));
+        other_branch = other_branch.or(highest.map(|backup| (catalog.target.place(), backup.name)));
+    }
+    let (source, lost_blocks, missing) = match best {
+        Some(best) => {
+            best.confirm(catalogs, keypair, &directory)?;
+            (Source::Backups(Box::new(best.splice)), best.lost_blocks, best.missing)
+        }
+        None if repair.is_needed() && height > Height(0) => {
+            let lost_blocks = repair.lost_blocks;
+            (Source::Journal(Box::new(repair)), lost_blocks, Missing::default())
+        }
+        None => return Ok(None),
     };
+    let start = |records: &mut dyn Iterator<Item = Record>| journal::start(genesis, records);
     let (node, place, keeps_votes) = match &source {
         Source::Journal(repair) => (repair.visit(start)?, None, repair.keeps_votes),
         Source::Backups(splice) => (splice.visit(start)?, Some(splice.target.place()), false),
@@ -103,6 +119,8 @@ pub(super) fn find<'a>(
         lost_blocks: lost_blocks.max(known.0.saturating_sub(height.0)),
         aside: Aside::Damaged.path(&directory)?,
         other_branch,
+        missing,
+        faults,
         place,
         role: Role::of(&node, origin.peer),
         keeps_votes,
@@ -110,29 +128,40 @@ pub(super) fn find<'a>(
     Ok(Some((effect, source)))
 }
 
-impl<'a> Splice<'a> {
-    /// Finds the highest intact backup that does not contradict the journal at `directory`.
+impl<'a> Offer<'a> {
+    /// Finds the best intact backup of a catalog that does not contradict the journal at `directory`.
+    /// Adds the errors of the files that it passes over to `faults`.
     fn find(
-        catalog: &mut Catalog<'a>,
+        catalogs: &mut [Catalog<'a>],
+        index: usize,
         keypair: &'a Keypair,
         directory: &Path,
-    ) -> Result<Option<Candidate<'a>>, Unusable> {
+        faults: &mut Vec<String>,
+    ) -> Result<Option<Self>, Unusable> {
+        let catalog = &mut catalogs[index];
         // A backup can stand alone, or be continued by the journal or by one that was moved aside.
         let mut journals = vec![None, Some(directory.to_owned())];
         journals.extend(Aside::Damaged.list(directory)?.into_iter().map(Some));
-        for last in catalog.ranked() {
-            let chain = match catalog.verify(&last, keypair) {
-                Ok(intact) => intact.chain,
-                Err(error) if error.is_permanent() => continue,
+        let mut remaining = catalog.backups.clone();
+        while let Some(last) = catalog.take_best(&mut remaining, keypair) {
+            let intact = match catalog.verify(&last, keypair) {
+                Ok(intact) => intact,
+                Err(error) if error.is_permanent() => {
+                    faults.push(error.to_string());
+                    continue;
+                }
                 Err(error) => return Err(error),
             };
+            faults.extend(intact.skipped.iter().map(ToString::to_string));
             let (target, origin) = (catalog.target, last.origin);
-            let mut best: Option<Candidate<'a>> = None;
+            let mut best: Option<Self> = None;
             for journal in journals.iter().cloned() {
-                let splice = Self { target, chain: chain.clone(), origin, keypair, journal };
+                let splice =
+                    Splice { target, chain: intact.chain.clone(), origin, keypair, journal };
                 let (height, loss) = splice.compare(directory)?;
                 if !loss.is_fork && best.as_ref().is_none_or(|best| height > best.height) {
-                    best = Some(Candidate { splice, height, lost_blocks: loss.blocks });
+                    let (from, missing) = ((index, last.clone()), intact.verified.missing.clone());
+                    best = Some(Self { splice, from, height, lost_blocks: loss.blocks, missing });
                 }
             }
             if best.is_some() {
@@ -142,6 +171,45 @@ impl<'a> Splice<'a> {
         Ok(None)
     }
 
+    fn candidate<'b>(&'b self, catalogs: &'b [Catalog<'a>]) -> Candidate<'a, 'b> {
+        Candidate { catalog: &catalogs[self.from.0], backup: &self.from.1 }
+    }
+
+    /// Returns whether it is better than the offer of an `other` target.
+    fn beats(
+        &self,
+        other: &Self,
+        catalogs: &[Catalog<'a>],
+        keypair: &Keypair,
+    ) -> Result<bool, Unusable> {
+        let (own, rival) = (self.candidate(catalogs), other.candidate(catalogs));
+        if own.forks(rival, keypair) {
+            return own.is_later(rival);
+        }
+        let merit = |offer: &Self| (offer.height, Reverse(offer.missing.count()));
+        Ok(merit(self) > merit(other))
+    }
+
+    /// Fails if another branch may have been played later, unless the journal rules that one out.
+    fn confirm(
+        &self,
+        catalogs: &mut [Catalog<'a>],
+        keypair: &Keypair,
+        directory: &Path,
+    ) -> Result<(), Unusable> {
+        let catalog = &mut catalogs[self.from.0];
+        let doubt = catalog.confirm(&self.from.1, keypair);
+        let Err(Unusable::Undecided(branches)) = &doubt else { return doubt };
+        let chain = match catalog.verify(&branches[1].backup, keypair) {
+            Err(error) if error.is_permanent() => return Ok(()),
+            result => result?.chain,
+        };
+        let blocks = tips(Records::open(catalog.target, &chain, keypair));
+        if Loss::of(directory, self.splice.origin, blocks)?.is_fork { Ok(()) } else { doubt }
+    }
+}
+
+impl Splice<'_> {
     /// Returns its height, and what the journal at `directory` would lose.
     fn compare(&self, directory: &Path) -> Result<(Height, Loss), BackupError> {
         let mut height = Height(0);

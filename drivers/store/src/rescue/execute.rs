@@ -10,8 +10,9 @@ use super::facts::{Effect, Occupant, Role, Unreadable};
 use super::inspect::{Inspection, voteless_role};
 use super::plan::{Plan, Write};
 use super::{ACCEPTED, Message, is_game, markers, set_aside};
+use crate::backup::attachment::Attachment;
 use crate::backup::location::remembered;
-use crate::backup::{BackupError, Catalog, Directory, Restore, Subject, Unusable};
+use crate::backup::{self, BackupError, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Scope};
 use crate::data_dir::{AUDIT_DIRECTORY, DataDir};
 use crate::journal::{self, Replacement};
@@ -95,9 +96,9 @@ impl Inspection<'_> {
         let scratch = home.join("take-back.unfinished");
         let temporary = Directory::new(&scratch);
         let target = if is_game(data_dir) { &restorer.local } else { &temporary };
-        let mut catalog = Catalog::open(target, subject.origin(), restorer.now)?;
-        let created = subject.create(&mut catalog, None)?;
-        let chain = catalog.verify(&created, keypair)?.chain;
+        let (files, _) = Attachment::collect(home);
+        let chain = [subject.copy(target, files.as_ref(), restorer.now)?];
+        backup::verify((target, &chain), keypair)?;
         Restore::plan(home, (target, &chain), keypair, true)?.run()?;
         files::ignore_missing(files::remove_dir_all(&scratch))
             .map_err(BackupError::at(&scratch, "remove"))?;

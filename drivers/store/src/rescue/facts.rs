@@ -9,8 +9,8 @@ use bitcraps_protocol::time::BlockTime;
 use super::other_game::OtherGame;
 use super::stale::Rank;
 use super::{Move, Problem};
-use crate::backup::Backup;
 use crate::backup::attachment::Attachment;
+use crate::backup::{Backup, Missing};
 
 pub(super) const GENESIS: &str = "genesis";
 /// The copy of the network's keys that the game's first bot has.
@@ -99,8 +99,12 @@ pub struct Effect {
     pub lost_blocks: u64,
     /// The place to which the existing journal is moved, if there is one.
     pub aside: Option<PathBuf>,
-    /// The place and name of the most recent backup, if it is of another branch.
+    /// The place and name of a higher backup, if it is of a branch that was abandoned.
     pub other_branch: Option<(String, String)>,
+    /// The earlier blocks that the backups lack.
+    pub missing: Missing,
+    /// The errors of the backups and history files that it does without.
+    pub(super) faults: Vec<String>,
     /// The place of the backups that are used, if any.
     pub(super) place: Option<String>,
     pub(super) role: Role,
@@ -165,7 +169,7 @@ pub(super) struct Survey {
     pub(super) unverified: Option<String>,
     /// The place with a game of the key that may replace a network without blocks.
     pub(super) hidden_game: Option<String>,
-    /// A higher backup, or a target's latest, that does not continue the journal, and its place.
+    /// The backup that was played last in a target, if it is of another branch, and its place.
     pub(super) stray: Option<(String, Backup)>,
     /// Another game in a target, which the operator may have meant.
     pub(super) other_game: Option<OtherGame>,

@@ -209,8 +209,8 @@ impl Guide<'_> {
             dry_run,
         };
         let text = format!(
-            "{} has blocks that the game lacks: a backup up to block {} is damaged, or of another \
-             branch of this game. Two branches cannot be combined.",
+            "{} has blocks that the game lacks: a backup up to block {} is of another branch of this \
+             game. Two branches cannot be combined.",
             line(place),
             grouped(backup.newest.0),
         );

@@ -15,7 +15,6 @@
 mod advice;
 mod blocks;
 mod commands;
-mod compat;
 mod elsewhere;
 mod execute;
 mod facts;
@@ -44,8 +43,6 @@ use bitcraps_protocol::event::{Label, Record};
 
 pub use self::advice::{Problem, Start};
 pub use self::commands::{Privacy, Refusal};
-#[expect(deprecated, reason = "released paths")]
-pub use self::compat::{Rescue, Trouble, find_genesis};
 pub use self::facts::Effect;
 pub use self::guide::{ASK_FRIENDS, Diagnosis, Guide, Notice};
 pub use self::inspect::Restorer;

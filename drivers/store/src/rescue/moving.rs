@@ -1,9 +1,9 @@
 //! Moves a game between data directories: a full backup, and the files that are not in the chain.
 //! The caller packs and unpacks them, and holds the data directory's lock.
 //!
-//! The first file names the format, and holds the backup's attachment. Releases up to 0.5.0 ignore
-//! its content, so the files that they know are also there by themselves, unless the export is
-//! encrypted.
+//! An export has three files: an empty one that names the format, the backup, and the identity. All
+//! other files are inside the backup, so a passphrase on the identity protects everything. Up to 0.8.0,
+//! the first file held the backup's attachment, and most files were also there by themselves.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,19 +15,21 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use super::execute::{accept_loss, remove_file, write_file};
 use super::facts::Role;
 use super::inspect::voteless_role;
+use super::set_aside::IDENTITY;
 use super::{Restorer, blocks, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
 use crate::data_dir::{DataDir, DataDirError, write_whole};
-use crate::{Identity, files, journal};
+use crate::{files, journal};
 
 const STAGING: &str = "move.unfinished";
 /// Starts the content of the marker `moved` during an import. The backup's name follows.
 const IMPORTING: &str = "importing ";
-const FORMAT: &str = "bitcraps-game-1";
-/// The encrypted format. Releases up to 0.5.0 must refuse it: they would miss the network's
-/// keys, and make a private game public.
+const FORMAT: &str = "bitcraps-game-3";
+/// The format of releases up to 0.8.0, whose first file is empty up to 0.5.0.
+const PLAIN_FORMAT: &str = "bitcraps-game-1";
+/// The format in which releases 0.6.0 to 0.8.0 encrypted the secrets.
 const SEALED_FORMAT: &str = "bitcraps-game-2";
 
 /// A move that keeps a game from starting.
@@ -101,7 +103,7 @@ impl Move {
 
 impl<'a> Staging<'a> {
     /// The possible names of an export's first file.
-    pub const FORMATS: [&'static str; 2] = [FORMAT, SEALED_FORMAT];
+    pub const FORMATS: [&'static str; 3] = [FORMAT, PLAIN_FORMAT, SEALED_FORMAT];
 
     /// Creates it in `data_dir`, empty.
     pub fn new(data_dir: &'a DataDir) -> Result<Self, BackupError> {
@@ -125,47 +127,19 @@ impl<'a> Staging<'a> {
         keypair: &Keypair,
         now: u64,
     ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
-        // In doubt, encrypting is the safe choice.
-        let outside = Identity::outside(self.data_dir.directory());
-        let is_open = outside.is_ok_and(|key| key.is_none_or(|key| !key.is_sealed));
-        self.export_as(if is_open { FORMAT } else { SEALED_FORMAT }, genesis, keypair, now)
-    }
-
-    fn export_as(
-        &self,
-        format: &str,
-        genesis: &Genesis,
-        keypair: &Keypair,
-        now: u64,
-    ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
         let home = self.data_dir.directory();
+        let (attachment, fault) = Attachment::collect(home);
+        let mut attachment = fault.map_or(Ok(attachment.unwrap_or_default()), Err)?;
+        for (_, name) in layout::archived().filter(|(_, name)| name != IDENTITY) {
+            attachment.add(home, &name)?;
+        }
         let target = Directory::new(&self.path);
-        let subject = Subject::new(home, genesis, keypair);
-        let mut catalog = Catalog::open(&target, subject.origin(), now)?;
-        let created = subject.create(&mut catalog, None)?;
-        catalog.verify(&created, keypair)?;
-        let attachment = Attachment::read(&target, &created, keypair)?;
-        let mut attachment = attachment.ok_or_else(|| {
-            let cause = std::io::Error::other("check its permissions, and try again");
-            BackupError::at(&home.join(layout::NETWORK_KEYS), "read")(cause)
-        })?;
-        let is_sealed = format == SEALED_FORMAT;
-        let mut paths = vec![
-            (format.to_owned(), self.path.join(attachment_name(&created.name))),
-            (created.name.clone(), self.path.join(&created.name)),
-        ];
-        for (entry, name) in layout::archived() {
-            if is_sealed && layout::is_unsealed_secret(&name) {
-                attachment.add(home, &name);
-            }
-            let is_hidden = is_sealed && attachment.0.contains_key(&name);
-            if !is_hidden && home.join(&name).exists() {
-                paths.push((entry, home.join(name)));
-            }
-        }
-        if is_sealed {
-            attachment.write(&target, &created, keypair)?;
-        }
+        let created = Subject::new(home, genesis, keypair).copy(&target, Some(&attachment), now)?;
+        backup::verify((&target, std::slice::from_ref(&created)), keypair)?;
+        write_file(&self.path.join(FORMAT), &[])?;
+        let staged = [FORMAT, &created.name].map(|name| (name.to_owned(), self.path.join(name)));
+        let paths =
+            staged.into_iter().chain([(IDENTITY.to_owned(), home.join(IDENTITY))]).collect();
         Ok((created, paths))
     }
 
@@ -214,8 +188,16 @@ impl<'a> Staging<'a> {
 
         write_whole(&data_dir.moved_marker(), format!("{IMPORTING}{}\n", last.name).as_bytes())?;
         attachment.iter().try_for_each(|files| self.install_attached(files))?;
-        for (name, path) in portable(home).filter(|(name, _)| self.path.join(name).exists()) {
-            self.install(&name, &path)?;
+        for (entry, name) in layout::archived() {
+            let is_attached = layout::find(&name).is_some_and(|row| row.saved.is_attached());
+            let inside = attachment.as_ref().filter(|_| !is_attached).and_then(|it| it.get(&name));
+            match inside {
+                Some(content) => write_file(&home.join(name), content)?,
+                None if self.path.join(&entry).exists() => {
+                    self.install(&entry, &home.join(name))?
+                }
+                None => {}
+            }
         }
         // Even at the same height, the old journal lacks the votes from the other computer.
         restore.run()?;
@@ -225,8 +207,8 @@ impl<'a> Staging<'a> {
         }
         restorer.mark_game(&genesis, keypair)?;
         if is_game(data_dir) {
-            if attachment.is_some() {
-                let name = attachment_name(&last.name);
+            let name = attachment_name(&last.name);
+            if self.path.join(&name).exists() {
                 self.install(&name, &data_dir.game_backups().join(&name))?;
             }
             self.install(&last.name, &data_dir.game_backups().join(&last.name))?;
@@ -235,13 +217,13 @@ impl<'a> Staging<'a> {
         Ok(Imported { genesis, height, is_own_export: has_left && height == known })
     }
 
-    /// Puts the export's attachment beside its `backup`, and reads it. Up to 0.5.0, there is none.
+    /// Reads the export's attachment. That of an earlier release is first put beside its `backup`.
     fn attachment(
         &self,
         backup: &Backup,
         keypair: &Keypair,
     ) -> Result<Option<Attachment>, BackupError> {
-        for format in Self::FORMATS {
+        for format in [PLAIN_FORMAT, SEALED_FORMAT] {
             let file = self.path.join(format).metadata();
             if file.is_ok_and(|file| file.len() > 0 || format == SEALED_FORMAT) {
                 self.install(format, &self.path.join(attachment_name(&backup.name)))?;
@@ -251,9 +233,7 @@ impl<'a> Staging<'a> {
     }
 
     fn install_attached(&self, attachment: &Attachment) -> Result<(), BackupError> {
-        let secrets = layout::archived().filter(|(_, name)| layout::is_unsealed_secret(name));
-        let secrets = secrets.map(|(_, name)| (name, Rule::Own));
-        for (name, rule) in secrets.chain(layout::attached()).collect::<BTreeMap<_, _>>() {
+        for (name, rule) in layout::attached().collect::<BTreeMap<_, _>>() {
             let path = self.data_dir.directory().join(&name);
             match attachment.0.get(&name) {
                 // This computer's own target is the one that it can reach.

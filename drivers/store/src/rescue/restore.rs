@@ -1,11 +1,14 @@
 //! `game restore` and `backup restore`: runs their stages, and describes the result. Callers hold
 //! the data directory's lock.
 
+use std::collections::BTreeSet;
+
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::time::BlockTime;
 use data_encoding::HEXLOWER;
 
 use super::advice::{Advice, Remedy};
@@ -15,14 +18,14 @@ use super::other_game::OtherGame;
 use super::plan::{self, Objection, Plan, Write};
 use super::source::KEY;
 use super::stale::Stale;
-use super::step::{Argument, Purpose};
+use super::step::{Argument, Command, Purpose};
 use super::{
     Guide, Key, Message, Move, Notice, Problem, Refusal, RestoreSource, Restored, Restorer, Start,
     elsewhere, highest_block, is_game, markers, set_aside, stored_addresses,
 };
 use crate::Identity;
 use crate::backup::attachment::{Attachment, GROUP_LINK, NETWORK_KEYS};
-use crate::backup::{self, Backup, Target, Unusable};
+use crate::backup::{self, Backup, Branch, Target, Unusable};
 use crate::data_dir::layout::HOST_OPTIONS;
 use crate::journal::{self, Origin};
 
@@ -109,11 +112,30 @@ impl Guide<'_> {
         let had_key = elsewhere::has_key(self.data_dir.directory(), keypair.peer());
         let had_game = had_key && is_game(self.data_dir);
         let run = Run { guide: self, keypair, request, restorer, absence: None, had_key, had_game };
-        let report = finish(&Run { absence: run.find_absence()?, ..run })?;
-        if let Some(source) = request.source {
-            source.keep_if_named(report.warnings.iter().chain([&report.summary]));
+        let keep = |advice: &mut dyn Iterator<Item = &Message>| {
+            request.source.into_iter().for_each(|source| source.keep_if_named(&mut *advice));
+        };
+        match finish(&Run { absence: run.find_absence()?, ..run }) {
+            Err(Refusal::Unusable(Unusable::Undecided(branches))) => {
+                let question = self.branch_question(&*branches);
+                keep(&mut [&question].into_iter());
+                Err(Refusal::Usage(question))
+            }
+            result => result.inspect(|it| keep(&mut it.warnings.iter().chain([&it.summary]))),
         }
-        Ok(report)
+    }
+
+    /// Asks the operator to choose one of the `branches`.
+    pub fn branch_question(&self, branches: &[Branch]) -> Message {
+        let step = |Branch { place, backup }: &Branch| {
+            let time = (self.shell.time)(BlockTime(backup.created.saturating_mul(1000)));
+            let (place, name) = (place.clone(), backup.name.clone());
+            let command = Command::RestoreBackup { place, name, replace: true, dry_run: false };
+            self.shell.step(Purpose::ChooseBranch(backup.newest, time), command)
+        };
+        let cause = "the backups have two branches of the game, and their dates do not show which was \
+                     played last. Nothing was changed.";
+        Message::from(cause).and(branches.iter().map(step).collect::<Message>())
     }
 
     /// Fails if `link` shows that `peer` does not host its game.
@@ -266,7 +288,13 @@ impl Run<'_> {
         }
         let has_game = |target: &&dyn Target| self.has_game(*target, inspection.origin());
         let used = restorer.configured.filter(has_game).map(|target| target.place());
-        let mut notice = guide.notice(&self.advise(inspection.origin())?, used.as_deref());
+        let mut advice = self.advise(inspection.origin())?;
+        // The report has already named those.
+        if let Some(effect) = &restored.effect {
+            advice.survey.facts.uncompared.retain(|error| !effect.faults.contains(error));
+            advice.survey.stray.take_if(|_| effect.other_branch.is_some());
+        }
+        let mut notice = guide.notice(&advice, used.as_deref());
         let mut next = notice.message();
         // The operator has asked for a target that has only another game.
         if other.is_some() && !restorer.named().iter().any(has_game) {
@@ -420,6 +448,11 @@ impl Run<'_> {
         }
         let mut warnings: Vec<_> = self.absence.iter().cloned().chain(source_warnings).collect();
         warnings.extend(unread);
+        if let Some(effect) = &restored.effect {
+            let faults: BTreeSet<_> = effect.faults.iter().collect();
+            warnings.extend(faults.into_iter().map(|fault| Message::from(line(fault))));
+            warnings.extend(effect.missing.warning().map(Message::from));
+        }
         if plan.lacks_options {
             let advice = if restored.files.iter().any(|name| name == HOST_OPTIONS) {
                 "The printed start has those that you last typed here"

@@ -3,7 +3,7 @@
 //! | the operator names | it becomes |
 //! |---|---|
 //! | a disk, or another parent folder | the backup folders and data directories below it |
-//! | a backup file | its folder, which has the backups that it extends |
+//! | a backup file | its folder, which has the earlier blocks |
 //! | a data directory | its `game-backups`, and a new backup of its journal and files |
 //! | an export | a data directory, into which the caller imports it |
 //! | a friend's node | a new backup of the blocks that the caller downloads |
@@ -29,9 +29,9 @@ use super::other_game::OtherGame;
 use super::set_aside::{self, IDENTITY, copy_identity};
 use super::step::{Argument, Command, Purpose, RestoreMode};
 use super::{Effect, Guide, Message, Move, Refusal, Restorer, highest_block, is_game, markers};
+use crate::backup::attachment::Attachment;
 use crate::backup::{
-    self, Backup, BackupError, Catalog, Directory, HEADER_BYTES, Header, Subject, Target as _,
-    attachment_name,
+    self, BackupError, Directory, HEADER_BYTES, Header, Subject, Target as _, attachment_name,
 };
 use crate::data_dir::DataDir;
 use crate::data_dir::layout::{self, HOST_OPTIONS, HOST_RULES, Saved};
@@ -148,10 +148,10 @@ impl RestoreSource {
         new.extend(records.by_ref())?;
         records.finish()?;
         new.commit(None)?;
-        let backup = self.back_up(&own, genesis, keypair, time.as_millis() / 1000)?;
         self.has_friends = true;
-        // The empty attachment would pass for the game's newest files.
-        self.staged()?.remove_leftover(&attachment_name(&backup.name))
+        // An empty attachment would pass for the game's newest files.
+        let subject = Subject::new(own.directory(), genesis, keypair);
+        subject.copy(&self.staged()?, None, time.as_millis() / 1000).map(drop)
     }
 
     /// Returns a directory with the source's identity, if the restore needs that one: because the
@@ -212,7 +212,9 @@ impl RestoreSource {
                 // With today's date, an old copy would pass for the branch that was played last.
                 let created =
                     latest(&old.game_backups()).map_or(now, |last| last.saturating_add(1));
-                self.back_up(old, &genesis, keypair, created)?;
+                let (files, _) = Attachment::collect(old.directory());
+                let subject = Subject::new(old.directory(), &genesis, keypair);
+                subject.copy(&self.staged()?, files.as_ref(), created)?;
             }
         }
         let staged = self.scratch.game_backups();
@@ -322,7 +324,7 @@ impl RestoreSource {
     fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
         if !Self::is_backup(path) {
             self.is_export = true;
-        } else if has_suffix(path, backup::EXTENSION)
+        } else if backup::is_listed(&path.to_string_lossy())
             || has_suffix(path, backup::ATTACHMENT_EXTENSION)
         {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -451,18 +453,6 @@ impl RestoreSource {
     /// Returns the folder for new backups. Its name keeps it from becoming the game's target.
     fn staged(&self) -> Result<Directory, BackupError> {
         Ok(Directory::new(self.workspace("game-backups")?.directory()))
-    }
-
-    fn back_up(
-        &self,
-        node: &DataDir,
-        genesis: &Genesis,
-        keypair: &Keypair,
-        created: u64,
-    ) -> Result<Backup, BackupError> {
-        let subject = Subject::new(node.directory(), genesis, keypair);
-        let staged = self.staged()?;
-        subject.create(&mut Catalog::open(&staged, subject.origin(), created)?, None)
     }
 }
 

@@ -1,6 +1,8 @@
 //! Advice as data: sentences, and the commands that the operator can run next. Only
 //! [`words`](super::words) turns a step into text.
 
+use bitcraps_protocol::block::Height;
+
 use super::{Shell, Start};
 
 /// The lines of one piece of advice. Its steps are alternatives, the best first, except that
@@ -55,6 +57,7 @@ pub(super) enum Purpose {
     GiveUpChips,
     PreviewOtherBranch,
     SwitchBranch,
+    ChooseBranch(Height, String),
 
     // Finding keys.
     ImportKey,

@@ -99,7 +99,8 @@ impl Restorer<'_> {
             }
         }
         let mut own = Journal::read(self.data_dir, genesis, origin)?;
-        let (height, heights) = (own.height, catalogs.iter().map(Catalog::height));
+        let claim = |it: &Catalog<'_>| keypair.map_or(it.height(), |key| it.played_height(key));
+        let (height, heights) = (own.height, catalogs.iter().map(claim));
         survey.claimed_height = heights.fold(own.earlier_height, Height::max);
         survey.facts.uncompared.append(&mut own.unreadable);
         survey.facts.journal = own;
@@ -126,7 +127,7 @@ impl Restorer<'_> {
 
         let symptom = survey.symptom();
         // Reversed, so that the local backups win a tie: `max_by_key` returns the last maximum.
-        let highest = catalogs.iter().rev().max_by_key(|catalog| catalog.height());
+        let highest = catalogs.iter().rev().max_by_key(|catalog| claim(catalog));
         let highest = highest.map_or(self.local.place(), |catalog| catalog.target.place());
         let may_help = survey.claimed_height > Height(0) || symptom == Some(Problem::Damaged);
         match (symptom, keypair) {
@@ -137,6 +138,9 @@ impl Restorer<'_> {
                     Ok(found) => survey.facts.effect = found.map(|(effect, _)| effect),
                     // The operator can still choose this journal, and the restore reports the error.
                     Err(_) if symptom == Some(Problem::Behind) => survey.unverified = Some(highest),
+                    Err(Unusable::Undecided(branches)) => {
+                        survey.unverified = Some(branches[0].place.clone());
+                    }
                     Err(error) => return Err(error),
                 }
             }
@@ -148,7 +152,7 @@ impl Restorer<'_> {
             Some(Problem::Missing | Problem::Empty) if survey.is_founder => {
                 survey.hidden_game = self.hidden_game(genesis, peer, keypair).map(Target::place);
             }
-            Some(_) | None => survey.stray = self.stray(&catalogs, origin, height)?,
+            Some(_) | None => self.find_stray(survey, &mut catalogs, origin, height, keypair)?,
         }
         if survey.is_founder && survey.hidden_game.is_none() {
             let unwanted = elsewhere::abandoned_networks(self.data_dir);
@@ -170,29 +174,35 @@ impl Restorer<'_> {
     }
 
     /// Finds a backup with blocks that the journal of `height` lacks, although no restore uses it.
-    fn stray(
+    fn find_stray(
         &self,
-        catalogs: &[Catalog<'_>],
+        survey: &mut Survey,
+        catalogs: &mut [Catalog<'_>],
         origin: Origin,
         height: Height,
-    ) -> Result<Option<(String, Backup)>, JournalError> {
-        let each = |choose: fn(&Catalog<'_>) -> Option<Backup>| {
-            let placed = |catalog: &Catalog<'_>| Some((catalog.target.place(), choose(catalog)?));
-            catalogs.iter().filter_map(placed).collect::<Vec<_>>()
-        };
+        keypair: Option<&Keypair>,
+    ) -> Result<(), JournalError> {
         let directory = journal::directory(self.data_dir.directory());
-        let mut latest = each(|catalog| catalog.latest().cloned());
-        latest.sort_by_key(|(_, backup)| Reverse(backup.created));
+        catalogs.sort_by_key(|catalog| Reverse(catalog.latest().map(|latest| latest.created)));
         // Each target counts, because a host may use two disks in turn.
-        for (place, backup) in latest {
-            if Tip::find(&directory, origin, backup.newest)?
-                .is_some_and(|own| backup.contradicts(own))
-            {
-                return Ok(Some((place, backup)));
+        for catalog in catalogs {
+            let Some(latest) = catalog.latest() else { continue };
+            let best = keypair.and_then(|key| catalog.best(&catalog.backups, key));
+            let own = Tip::find(&directory, origin, latest.newest)?;
+            let is_other = own.is_some_and(|own| latest.contradicts(own));
+            // A later backup of this journal shows that the game has gone on without those blocks.
+            if !is_other && (own.is_some() || latest.newest <= height) {
+                continue;
+            }
+            let stray = best.unwrap_or(latest).clone();
+            match keypair.filter(|_| !is_other).map(|key| catalog.verify(&stray, key)) {
+                Some(Err(error)) => survey.facts.uncompared.push(error.to_string()),
+                Some(Ok(_)) | None => {
+                    survey.stray = survey.stray.take().or(Some((catalog.target.place(), stray)));
+                }
             }
         }
-        let best = each(|catalog| catalog.ranked().into_iter().next()).into_iter();
-        Ok(best.filter(|(_, backup)| backup.newest > height).max_by_key(|(_, best)| best.newest))
+        Ok(())
     }
 
     /// Returns the most recent backup of another branch in the targets that the operator has named,

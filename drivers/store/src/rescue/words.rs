@@ -106,7 +106,7 @@ impl Shell {
         let kept = kept.map(|path| format!(" The old journal is kept in {path}."));
         let other = effect.other_branch.clone().map(|(place, name)| {
             let switch = Command::RestoreBackup { place, name, replace: true, dry_run: false };
-            Message::from("The game was last played on another, lower branch, which this undoes.")
+            Message::from("The backups also have a longer branch, which the game has left.")
                 .and(self.step(Purpose::SwitchBranch, switch))
         });
         let (height, time) = (grouped(effect.height.0), (self.time)(effect.time));
@@ -194,6 +194,9 @@ impl fmt::Display for Purpose {
             Self::NameLaterBackups => "Name the folder with the other computer's backups",
             Self::GiveUpLaterNights => {
                 "If it made no backups, give up any nights played there with"
+            }
+            Self::ChooseBranch(height, time) => {
+                &format!("For the one up to block {}, backed up on {time}", grouped(height.0))
             }
             Self::ConnectDisk(place) => {
                 &format!("Connect {}, and restore the game with", line(place))

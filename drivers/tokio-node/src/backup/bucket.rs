@@ -1,12 +1,12 @@
 //! Backups in an S3-compatible bucket.
 //!
 //! ```text
-//! PREFIX/CREATED-….backup                index: header · parts u32 · bytes u64
-//! PREFIX/CREATED-….files                 its attachment
+//! PREFIX/CREATED-….backup or .history    index: header · parts u32 · bytes u64
+//! PREFIX/CREATED-….files                 its attachment, from releases up to 0.8.0
 //! PREFIX/CREATED-SALT.parts/00000000     up to 8 MiB of the backup, and so on
 //! ```
 //!
-//! The index is written last and removed first, so its parts and its attachment exist whenever it
+//! The index is written last and removed first, so its parts exist whenever it
 //! does. Without an index, they are leftovers. S3 multipart uploads would also work, but abandoned
 //! ones do not appear in object listings, and not every store cleans them up.
 
@@ -16,8 +16,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bitcraps_host::backup::{
-    ATTACHMENT_EXTENSION, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target, Unfinished,
-    attachment_name, orphaned_attachments,
+    ATTACHMENT_EXTENSION, BackupError, Found, HEADER_BYTES, Header, Target, Unfinished,
+    attachment_name, is_listed, orphaned_attachments,
 };
 use bytes::{Buf as _, Bytes, BytesMut};
 use data_encoding::HEXLOWER;
@@ -241,7 +241,7 @@ impl Target for Bucket {
         let mut names = objects.into_iter().filter_map(|object| {
             let name = object.location.filename()?;
             let is_index = object.size == INDEX_BYTES as u64;
-            name.ends_with(EXTENSION).then(|| (name.to_owned(), is_index))
+            is_listed(name).then(|| (name.to_owned(), is_index))
         });
         let mut found = Vec::new();
         loop {
@@ -254,6 +254,13 @@ impl Target for Bucket {
             }
             found.extend(wait(reads.join_all()));
         }
+    }
+
+    fn list_names(&self) -> Result<Vec<String>, BackupError> {
+        let listed = wait(self.store.list_with_delimiter(Some(&self.prefix)));
+        let objects = listed.map_err(self.failed("", "list"))?.objects;
+        let names = objects.iter().filter_map(|object| object.location.filename());
+        Ok(names.filter(|name| is_listed(name)).map(str::to_owned).collect())
     }
 
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
@@ -271,20 +278,14 @@ impl Target for Bucket {
     }
 
     fn remove(&self, name: &str) -> Result<(), BackupError> {
-        let index = self.index(name)?;
+        let folder = match self.index(name) {
+            // Its parts become leftovers.
+            Err(error) if error.is_damage() => None,
+            index => index?.folder(),
+        };
         self.remove_object(name)?;
         self.remove_object(&attachment_name(name))?;
-        self.remove_parts(&index.folder().expect("it was decoded"))
-    }
-
-    fn accepts_attachment_first(&self) -> bool {
-        true
-    }
-
-    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        let name = attachment_name(name);
-        let put = wait(self.store.put(&self.key(&name), bytes.to_vec().into()));
-        put.map(drop).map_err(self.failed(&name, "write"))
+        folder.iter().try_for_each(|folder| self.remove_parts(folder))
     }
 
     fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
@@ -316,10 +317,11 @@ impl Target for Bucket {
         }
         for found in self.list()? {
             let Found { name, header, .. } = found?;
-            // Without a valid index, any folder might belong to this backup.
-            let header = header.as_ref().and_then(Header::decode);
-            let header = header.ok_or(BackupError::NotBackup { name })?;
-            left.retain(|name| *name != folder(&header));
+            match header.as_ref().and_then(Header::decode) {
+                Some(header) => left.retain(|name| *name != folder(&header)),
+                // Without a valid index, any folder of its date might belong to this file.
+                None => left.retain(|folder| folder.split('-').next() != name.split('-').next()),
+            }
         }
         Ok([left, orphans].concat())
     }
@@ -385,10 +387,6 @@ impl Unfinished for Upload<'_> {
             // The index may exist despite the error; keep the parts unless deleting it succeeds.
             Err(_) => ignore_missing(wait(self.bucket.store.delete(&key))).is_err(),
         };
-        if !self.is_kept {
-            // Otherwise it is pruned later as a leftover.
-            let _ = self.bucket.remove_object(&attachment_name(name));
-        }
         put.map(|_| ()).map_err(io::Error::other)
     }
 }

@@ -173,13 +173,8 @@ impl Job {
     }
 
     fn new(name: &'static str, source: Source, target: Box<dyn Target>, plan: Schedule) -> Self {
-        Self {
-            name,
-            source,
-            target: target.into(),
-            location: None,
-            schedule: Arc::new(plan.into()),
-        }
+        let schedule = Arc::new(plan.keeping(source.kept_blocks).into());
+        Self { name, source, target: target.into(), location: None, schedule }
     }
 
     /// Runs the schedule forever. With a `node`, it follows its stage and reports to its health checks.

@@ -206,7 +206,9 @@ impl Running {
         } = launched;
         let node = NodeThread::watch(host);
         let target_watch = watch_target(config, &handle).await;
-        let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
+        let kept_blocks = config.history.value.blocks();
+        let source =
+            Source { data_dir: data_dir.directory().to_owned(), genesis, keypair, kept_blocks };
         let backups = Backups::start(&handle, source, config);
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {

@@ -1,15 +1,11 @@
 //! The files beside the journal: the copy that wins in a restore, and the backups that hold them.
 
 use std::fs;
-use std::io::Read;
 use std::path::PathBuf;
 use std::slice::from_ref;
 
-use super::{DAY, Game, Machine, contents, flip, scratch};
-use crate::backup::{
-    Backup, BackupError, Catalog, Directory, Found, Header, Retention, Target, Unfinished,
-    attachment_name,
-};
+use super::{Game, Machine, contents, days, scratch};
+use crate::backup::{Backup, Directory, attachment_name};
 use crate::data_dir::DataDir;
 use crate::files::quota::{CHANGES, FREE};
 use crate::rescue::{Restorer, Staging};
@@ -25,11 +21,6 @@ impl Game {
 
     fn text(&self, name: &str) -> String {
         self.machine.data_dir.read(name).unwrap().unwrap()
-    }
-
-    fn back_up_fully(&mut self) -> Backup {
-        self.now += 1;
-        self.machine.subject().create(&mut self.catalog(), None).unwrap()
     }
 
     fn attachment(&self, backup: &Backup) -> PathBuf {
@@ -84,7 +75,7 @@ fn lost_journal_undoes_no_change_since_the_backup() {
 #[test]
 fn directory_of_unknown_age_takes_the_nights_and_keeps_its_terms() {
     for has_attachment in [true, false] {
-        let mut game = Game::at_height(3);
+        let mut game = Game::of_earlier_release(3);
         game.put(&CHANGING, "saved");
         let backup = game.back_up();
         if !has_attachment {
@@ -123,20 +114,15 @@ fn nights_of_another_branch_return_only_with_its_blocks() {
     }
 }
 
+#[cfg(unix)]
 #[test]
-fn prune_keeps_the_last_whole_backup_and_the_last_with_the_network_keys() {
+fn prune_keeps_the_last_backup_with_the_network_keys() {
     let mut game = Game::at_height(3);
     game.put(&["network-keys"], "keys");
-    let [superseded, _private, unreadable] = [(); 3].map(|()| game.back_up_fully());
-    fs::remove_file(game.attachment(&unreadable)).unwrap();
-    fs::create_dir(game.attachment(&unreadable)).unwrap();
-    fs::remove_file(game.machine.data_dir.directory().join("network-keys")).unwrap();
-    let [public, _whole, damaged, bare] = [(); 4].map(|()| game.back_up_fully());
-    flip(&game.attachment(&damaged), 20);
-    fs::remove_file(game.attachment(&bare)).unwrap();
-    game.now += DAY;
-    let obsolete = game.catalog().obsolete(Retention::Seconds(0), Some(&game.machine.keypair));
-    assert_eq!(obsolete.unwrap(), [superseded, public, damaged]);
+    let [superseded, _whole] = [(); 2].map(|()| game.back_up());
+    super::make_unreadable(&game.machine.data_dir.directory().join("network-keys"));
+    let [bare, _latest] = [(); 2].map(|()| game.back_up());
+    assert_eq!(game.prune(days(0)), [superseded, bare]);
 }
 
 #[test]
@@ -205,54 +191,4 @@ fn import_keeps_this_computers_target_and_takes_the_other_choices() {
     let text = |name| new.read(name).unwrap();
     assert_eq!(CHANGING.map(|name| text(name).unwrap()), ["moved"; 5]);
     assert_eq!((text("game-backups.other"), text("key-copies.off")), (Some("/here".into()), None));
-}
-
-/// A target as written for 0.5.0, which attaches only to a backup that exists.
-#[derive(Debug)]
-struct BackupFirst(Directory);
-
-impl Target for BackupFirst {
-    fn place(&self) -> String {
-        self.0.place()
-    }
-
-    fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError> {
-        self.0.list()
-    }
-
-    fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
-        self.0.begin(header)
-    }
-
-    fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError> {
-        self.0.open(name)
-    }
-
-    fn remove(&self, name: &str) -> Result<(), BackupError> {
-        self.0.remove(name)
-    }
-
-    fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
-        self.0.leftovers(began)
-    }
-
-    fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
-        self.0.remove_leftover(name)
-    }
-
-    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        self.open(name)?;
-        self.0.write_attachment(name, bytes)
-    }
-}
-
-#[test]
-fn custom_target_gets_the_backup_before_its_attachment() {
-    let game = Game::at_height(3);
-    let directory = scratch();
-    let target = BackupFirst(Directory::new(directory.path()));
-    let subject = game.machine.subject();
-    let mut catalog = Catalog::open(&target, subject.origin(), game.now).unwrap();
-    let backup = subject.create(&mut catalog, None).unwrap();
-    assert!(directory.path().join(attachment_name(&backup.name)).exists());
 }

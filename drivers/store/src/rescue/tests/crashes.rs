@@ -12,8 +12,8 @@ use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::testing::sampling;
 
 use super::machine::{INTERVAL, Machine, START_SECONDS};
-use super::{DAY, Game, files_in, flip, scratch};
-use crate::backup::{Backup, Directory, Restore, Retention, Schedule, Target as _};
+use super::{DAY, Game, days, files_in, flip, scratch};
+use crate::backup::{Directory, FILE_BLOCKS, Restore, Schedule, chain, earlier};
 use crate::data_dir::DataDir;
 use crate::files;
 use crate::files::crash::{Crash, Trace};
@@ -32,8 +32,6 @@ struct Promise {
     backup: Height,
     /// The idempotency keys in the backups from then on, if there are any.
     keys: Option<Vec<u8>>,
-    /// The creation time of a backup that survives the loss of any one file.
-    paired: Option<u64>,
     /// The command that is running, which its user repeats after a power cut.
     unfinished: Option<fn(&Game)>,
     /// Whether a restore has discarded the key's votes.
@@ -171,12 +169,16 @@ impl Scenario {
         let catalog = game.catalog();
         assert!(catalog.unreadable.is_empty(), "{:?}", catalog.unreadable);
         let choice = catalog.choose(&game.machine.keypair).unwrap();
-        let backed_up = choice.intact.map(|intact| intact.verified.height).unwrap_or_default();
+        let intact = choice.intact;
+        let backed_up = intact.as_ref().map(|intact| intact.verified.height).unwrap_or_default();
         assert!(backed_up >= promise.backup, "a backup is lost");
         assert!(backed_up <= found.newest_block.unwrap_or_default(), "a backup is ahead");
 
-        if let Some(keys) = &promise.keys {
-            check_pairs(game, keys, promise.paired);
+        if let Some((keys, intact)) = promise.keys.as_ref().zip(intact) {
+            assert_eq!(game.keys_in(intact.chain.last().unwrap()), *keys);
+            let mut gaps = intact.verified.missing.0.iter();
+            assert!(gaps.all(|(first, _)| *first > promise.backup), "old blocks are lost");
+            check_next_run(game);
         }
 
         let machine = &mut game.machine;
@@ -199,62 +201,38 @@ fn play() -> Recording {
     let game = &mut scenario.game;
     let oldest = Recovery::open_whole(&game.machine.journal(), game.machine.origin()).unwrap();
     assert!(oldest.begins().0 > 0, "nothing was pruned");
-    game.now += 1;
     trace.record(|_| {
-        game.machine.subject().create(&mut game.catalog(), None).unwrap();
-        let old = game.catalog().obsolete(Retention::Full(1), Some(&game.machine.keypair)).unwrap();
-        assert_eq!(old.len(), 2);
-        old.iter().for_each(|backup| game.target.remove(&backup.name).unwrap());
+        game.back_up();
+        assert_eq!(game.prune(days(0)).len(), 2);
     });
     (scenario, trace)
 }
 
-/// Checks the `keys` and the reserve of the backups, and that the schedule continues from them.
-fn check_pairs(game: &mut Game, keys: &[u8], paired: Option<u64>) {
-    let keypair = game.machine.keypair.clone();
-    let best = |game: &Game| game.catalog().choose(&keypair).unwrap().intact?.chain.pop();
-    let survives_any_loss = |game: &Game, created| {
-        for backup in game.catalog().backups {
-            let path = Path::new(&game.target.place()).join(&backup.name);
-            let aside = path.with_extension("aside");
-            fs::rename(&path, &aside).unwrap();
-            assert!(best(game).is_some_and(|best| best.created >= created), "without {backup:?}");
-            fs::rename(&aside, &path).unwrap();
-        }
-    };
-    best(game).iter().for_each(|best| assert_eq!(game.keys_in(best), keys));
-    paired.into_iter().for_each(|created| survives_any_loss(game, created));
+/// Checks that the schedule completes whatever a power cut has left.
+fn check_next_run(game: &mut Game) {
     let now = game.now;
     let mut schedule = Schedule::NODE;
     let new = game.run_after(&mut schedule, DAY);
-    if let [_, copy] = &new[..] {
-        assert_eq!(game.keys_in(copy), keys);
-    }
-    assert!(paired.is_none() || new.len() == 2, "{new:?}");
+    assert!(game.missing(&new).is_empty());
     game.now = now;
 }
 
-/// Records the last of the scheduled backups that follow the first one after these `intervals`.
-fn schedule(intervals: &[u64], remaining: usize) -> Recording {
+/// Records a scheduled run, `seconds` and some `blocks` after those that `prepare` makes.
+fn schedule(prepare: fn(&mut Game, &mut Schedule), blocks: u8, seconds: u64) -> Recording {
     let (mut scenario, trace) = Scenario::found();
     drop(trace);
     let (game, mut schedule) = (&mut scenario.game, Schedule::NODE);
     let mut promise = scenario.promises.pop().unwrap();
     promise.keys = Some(game.write_keys(0..25));
-    let note = |promise: &mut Promise, new: Vec<Backup>| {
-        promise.backup = new[0].newest;
-        promise.paired = new.get(1).map(|copy| copy.created).or(promise.paired);
-    };
-    let (last, earlier) = intervals.split_last().unwrap();
-    for seconds in [0].iter().chain(earlier) {
-        note(&mut promise, game.advance(&mut schedule, *seconds));
-    }
-    assert!(game.machine.play(1, false));
+    prepare(game, &mut schedule);
+    promise.backup = game.catalog().latest().unwrap().newest;
+    assert!(game.machine.play(blocks, false));
     scenario.promises = vec![promise];
+    let before = game.catalog().files().cloned().collect::<Vec<_>>();
     let mut trace = Trace::begin(&scenario.root).unwrap();
-    let new = trace.record(|_| game.run_after(&mut schedule, *last));
-    assert_eq!(game.catalog().backups.len(), remaining);
-    scenario.promise(&mut trace, |promise| note(promise, new));
+    let new = trace.record(|_| game.run_after(&mut schedule, seconds));
+    assert!(before.iter().any(|old| game.catalog().files().all(|file| file != old)), "it prunes");
+    scenario.promise(&mut trace, |promise| promise.backup = new.newest);
     (scenario, trace)
 }
 
@@ -293,7 +271,8 @@ fn unsynced_names() -> Recording {
 
 fn restore_backup(game: &Game) {
     let Machine { data_dir, keypair, .. } = &game.machine;
-    let chain = game.catalog().backups;
+    let catalog = game.catalog();
+    let chain = chain(&catalog.history, catalog.latest().unwrap());
     Restore::plan(data_dir.directory(), (&game.target, &chain), keypair, true)
         .unwrap()
         .run()
@@ -339,11 +318,22 @@ fn play_snapshots_pruning_and_backups_survive_every_power_cut() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn pairs_and_their_pruning_survive_every_power_cut() {
-    // The first full pair, a day's pair that shares its keys, and a month's pair with its pruning.
-    assert_survives(schedule(&[DAY], 3));
-    assert_survives(schedule(&[DAY, DAY], 5));
-    assert_survives(schedule(&[DAY, DAY, DAY / 2, 40 * DAY], 4));
+fn history_and_pruning_survive_every_power_cut() {
+    // Short history files become one.
+    let short_files = |game: &mut Game, schedule: &mut Schedule| {
+        while game.height() + INTERVAL < FILE_BLOCKS {
+            game.advance(schedule, 60 * 60);
+        }
+    };
+    assert_survives(schedule(short_files, 2 * INTERVAL as u8, DAY));
+    // The backups of 0.8.0 expire.
+    let upgrade = |game: &mut Game, schedule: &mut Schedule| {
+        for week in 0..6 {
+            earlier::set(week < 2);
+            game.advance(schedule, 7 * DAY);
+        }
+    };
+    assert_survives(schedule(upgrade, 1, 7 * DAY));
 }
 
 #[test]

@@ -17,7 +17,7 @@ use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 
-use crate::backup::Subject;
+use crate::backup::{Backup, BackupError, Catalog, Kind, Retention, Subject};
 use crate::data_dir::DataDir;
 use crate::history::{EntryKind, Indexer, Owner, Scope};
 use crate::journal::{self, Journal, Origin, Recovery};
@@ -92,6 +92,17 @@ impl Machine {
 
     pub(super) fn subject(&self) -> Subject<'_> {
         Subject::new(self.data_dir.directory(), &self.genesis, &self.keypair)
+    }
+
+    /// Does what `backup create` does.
+    pub(super) fn back_up(
+        &self,
+        catalog: &mut Catalog<'_>,
+        kind: Kind,
+    ) -> Result<Backup, BackupError> {
+        let backup = self.subject().create(catalog, kind)?.backup;
+        let retention = Retention { seconds: u64::MAX, blocks: self.keep };
+        self.subject().add_history(catalog, &backup, retention).map(|_| backup)
     }
 
     pub(super) fn origin(&self) -> Origin {

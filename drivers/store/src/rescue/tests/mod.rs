@@ -6,13 +6,14 @@ mod crashes;
 pub(super) mod flaw;
 mod machine;
 mod model;
-mod pairs;
 mod plans;
+mod schedules;
 mod sources;
 
 use std::ffi::OsString;
 use std::fs;
 use std::path::PathBuf;
+use std::slice::from_ref;
 
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
@@ -25,10 +26,16 @@ use super::facts::Options;
 use super::inspect::Inspection;
 use super::plan::Plan;
 use super::*;
-use crate::backup::{Backup, Catalog, Directory, Restore, Retention, Schedule, Target as _};
+use crate::backup::{
+    Backup, Catalog, Directory, Kind, Restore, Retention, Target as _, Unusable, earlier,
+};
 use crate::journal::Repair;
 
 const DAY: u64 = 24 * 60 * 60;
+
+const fn days(count: u64) -> Retention {
+    Retention { seconds: count * DAY, blocks: None }
+}
 
 /// Returns a directory in memory if there is one, because these tests sync thousands of times.
 fn scratch() -> TempDir {
@@ -111,6 +118,12 @@ impl Game {
         game
     }
 
+    /// Like [`at_height`](Self::at_height), with the backups of 0.8.0 for the rest of the test.
+    fn of_earlier_release(height: u64) -> Self {
+        earlier::set(true);
+        Self::at_height(height)
+    }
+
     fn play_to(&mut self, height: u64) {
         self.machine.crashes_at = Some(Height(height + 1));
         assert!(!self.machine.play(u8::MAX, true));
@@ -160,9 +173,21 @@ impl Game {
 
     fn back_up(&mut self) -> Backup {
         self.now += 1;
-        let subject = self.machine.subject();
-        let base = subject.base(&mut self.catalog(), None).unwrap();
-        subject.create(&mut self.catalog(), base.as_ref()).unwrap()
+        self.machine.back_up(&mut self.catalog(), Kind::Requested).unwrap()
+    }
+
+    fn back_up_fully(&mut self) -> Backup {
+        self.now += 1;
+        self.machine.back_up(&mut self.catalog(), Kind::Full).unwrap()
+    }
+
+    /// Prunes with the key, and returns the backups that are gone.
+    fn prune(&self, retention: Retention) -> Vec<Backup> {
+        let (mut catalog, keypair) = (self.catalog(), Some(&self.machine.keypair));
+        catalog.adopt_damaged();
+        catalog.prune(&catalog.plan_pruning(retention, keypair), keypair).unwrap();
+        let remaining = self.target.list_names().unwrap();
+        catalog.backups.into_iter().filter(|backup| !remaining.contains(&backup.name)).collect()
     }
 
     fn path(&self, backup: &Backup) -> PathBuf {
@@ -252,18 +277,77 @@ fn rescue_joins_a_backup_with_the_blocks_after_the_damage() {
     }
 }
 
-#[test]
-fn rescue_names_a_more_recent_branch() {
+/// Backs up a branch of 7 blocks, and then, `seconds` later, another of 5. The journal is lost.
+fn two_branches(seconds: i64) -> (Game, [Backup; 2]) {
     let mut game = Game::at_height(0);
-    let [_, recent] = [7, 5].map(|height| {
+    let backups = [(7, 0), (5, seconds)].map(|(height, seconds)| {
         game.play_to(height);
+        game.now = game.now.saturating_add_signed(seconds);
         let backup = game.back_up();
         fs::remove_dir_all(game.machine.journal()).unwrap();
-        backup.name
+        backup
     });
-    let effect = game.restore();
-    let other = (game.target.place(), recent);
-    assert_eq!((effect.height, effect.other_branch), (Height(7), Some(other)));
+    (game, backups)
+}
+
+#[test]
+fn restore_takes_the_branch_that_was_played_last() {
+    // The clock of the abandoned branch was right, or a year ahead.
+    for (is_earlier_release, seconds) in [(true, 60), (false, 60), (false, -365 * DAY as i64)] {
+        earlier::set(is_earlier_release);
+        let (game, [abandoned, last]) = two_branches(seconds);
+        let choice = game.catalog().choose(&game.machine.keypair).unwrap();
+        assert_eq!(choice.intact.unwrap().chain.last(), Some(&last));
+        assert_eq!(game.catalog().shortfall(&last, &game.machine.keypair), None);
+        let effect = game.restore();
+        let other = Some((game.target.place(), abandoned.name));
+        assert_eq!((effect.height, effect.lost_blocks, effect.other_branch), (Height(5), 0, other));
+        let advice = game.advice();
+        assert_eq!((advice.problem, advice.survey.stray), (None, None));
+    }
+}
+
+#[test]
+fn restore_asks_if_dates_contradict_the_order_of_two_branches() {
+    let (mut game, [first, second]) = two_branches(-3600);
+    game.now += DAY;
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    assert!(matches!(game.catalog().choose(keypair), Err(Unusable::Undecided(_))));
+    assert_eq!(game.advice().remedy, Remedy::Restore(None));
+    let refusal = guide(data_dir, game.now).restore(keypair, Request::default());
+    let Err(Refusal::Usage(question)) = refusal else { panic!("{refusal:?}") };
+    let text = question.to_string();
+    assert!(question.steps().count() == 2 && text.contains(&first.name), "{text}");
+    assert!(text.contains(&second.name) && !game.machine.journal().exists(), "{text}");
+}
+
+#[test]
+fn recent_backup_of_old_blocks_does_not_hide_those_that_continue_them() {
+    let mut game = Game::at_height(3);
+    let early = game.back_up();
+    game.play_to(2 * INTERVAL + 1);
+    let highest = game.back_up();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let plan = Restore::plan(data_dir.directory(), (&game.target, from_ref(&early)), keypair, true);
+    plan.unwrap().run().unwrap();
+    let recent = game.back_up();
+    assert!(game.catalog().shortfall(&recent, &game.machine.keypair).is_some());
+    assert_eq!(game.restore().height, highest.newest);
+}
+
+#[test]
+fn damaged_backup_is_named_and_not_offered_as_a_branch() {
+    let mut game = Game::at_height(3);
+    game.back_up();
+    game.play_to(5);
+    let damaged = game.back_up();
+    flip(&game.path(&damaged), 300);
+    fs::remove_dir_all(game.machine.journal()).unwrap();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let report = guide(data_dir, game.now).restore(keypair, Request::default()).unwrap();
+    let [warning] = &report.warnings[..] else { panic!("{report:?}") };
+    assert!(warning.to_string().starts_with(&format!("{} is damaged", damaged.name)));
+    assert_eq!((warning.steps().count(), report.restored.effect.unwrap().lost_blocks), (0, 2));
 }
 
 #[test]
@@ -345,7 +429,7 @@ fn restore_keeps_an_unreadable_file_beside_its_copy() {
 #[cfg(unix)]
 #[test]
 fn start_without_network_keys_warns_of_every_copy_that_it_cannot_read() {
-    let mut game = Game::at_height(5);
+    let mut game = Game::of_earlier_release(5);
     let backups = [(); 3].map(|()| game.back_up());
     let bot = game.machine.data_dir.directory().join(facts::BOT_KEYS);
     execute::write_file(&bot, b"").unwrap();
@@ -367,7 +451,7 @@ fn start_without_network_keys_warns_of_every_copy_that_it_cannot_read() {
 #[cfg(unix)]
 #[test]
 fn unreadable_network_keys_never_make_a_game_public() {
-    let mut game = Game::at_height(5);
+    let mut game = Game::of_earlier_release(5);
     game.machine.data_dir.keep_keys(&plans::keys(1)).unwrap();
     let backups = [(); 2].map(|()| game.back_up());
     let Machine { data_dir, keypair, .. } = &game.machine;
@@ -388,8 +472,11 @@ fn unreadable_network_keys_never_make_a_game_public() {
     let elsewhere = scratch();
     let target = Directory::new(elsewhere.path());
     let mut catalog = Catalog::open(&target, game.machine.origin(), game.now).unwrap();
-    game.machine.subject().create(&mut catalog, None).unwrap();
-    assert_eq!(files_in(elsewhere.path()).len(), 1, "a `.files` would pass for a public game's");
+    earlier::set(false);
+    let created = game.machine.subject().create(&mut catalog, Kind::Requested).unwrap();
+    let files = crate::backup::attachment::Attachment::read(&target, &created.backup, keypair);
+    assert!(files.unwrap().is_none(), "they would pass for a public game's");
+    assert!(created.fault.unwrap().to_string().contains("network-keys"));
     let newest = game.path(&backups[1]).with_extension("files");
     make_unreadable(&newest);
     assert_eq!(game.problem(), Some(Problem::NoKeys), "the earlier copy has the key");
@@ -433,23 +520,32 @@ fn advice_names_what_cannot_be_read() {
 }
 
 #[test]
-fn prune_keeps_the_last_backup_of_an_abandoned_branch() {
-    for has_tags in [true, false] {
+fn prune_keeps_the_blocks_of_an_abandoned_branch_without_its_secrets() {
+    for (is_earlier_release, has_tags) in [(false, true), (true, true), (true, false)] {
+        earlier::set(is_earlier_release);
         let mut game = Game::at_height(5);
         let abandoned = game.back_up();
         if !has_tags {
             let path = game.path(&abandoned);
+            fs::remove_file(path.with_extension("files")).unwrap();
             fs::rename(&path, path.with_file_name("1-00000000-0-5.backup")).unwrap();
         }
         fs::remove_dir_all(game.machine.journal()).unwrap();
+        earlier::set(false);
         game.play_to(7);
-        let superseded = game.back_up();
+        game.back_up();
         game.play_to(8);
-        game.now += 1;
-        game.machine.subject().create(&mut game.catalog(), None).unwrap();
-        game.now += DAY;
-        let obsolete = game.catalog().obsolete(Retention::Seconds(0), Some(&game.machine.keypair));
-        assert_eq!(obsolete.unwrap(), [superseded]);
+        let last = game.back_up();
+        assert_eq!(game.prune(days(0)).len(), 2);
+        let mut catalog = game.catalog();
+        assert_eq!(catalog.backups, from_ref(&last));
+        let kept = catalog.history.iter().find(|file| file.newest == Height(5)).unwrap().clone();
+        assert_eq!(catalog.verify(&kept, &game.machine.keypair).unwrap().verified.height.0, 5);
+        // Without the history of its own branch, a restore does not borrow the other's.
+        let own = catalog.verify(&last, &game.machine.keypair).unwrap().chain.remove(0);
+        game.target.remove(&own.name).unwrap();
+        assert_eq!(game.catalog().verify(&last, &game.machine.keypair).unwrap().chain, [last]);
+        assert_eq!(files_in(&game.machine.data_dir.game_backups()).len(), 2);
     }
 }
 
@@ -476,37 +572,4 @@ fn damage_to_the_highest_backup_is_an_obstacle_until_the_node_moves_on() {
         assert!(choice.obstacle.is_none());
         assert_eq!(choice.intact.unwrap().verified.height, Height(8));
     }
-}
-
-#[test]
-fn future_backup_is_reported_and_does_not_delay_the_schedule() {
-    let mut game = Game::at_height(5);
-    game.now += 365 * DAY;
-    let future = game.back_up();
-    game.now = START_SECONDS;
-    let mut schedule = Schedule::NODE;
-    let latest = |backup: &Backup| assert_eq!(backup.created, START_SECONDS);
-    let run = schedule.run(game.machine.subject(), &game.target, game.now, latest).unwrap();
-    assert!(run.problem.unwrap().starts_with(&format!("{} is dated in the future", future.name)));
-    assert_eq!(game.catalog().latest().unwrap().after, Height(0));
-}
-
-#[test]
-fn game_keeps_the_backups_of_its_last_four_nights() {
-    let mut game = Game::at_height(9);
-    for night in 0..7 {
-        let mut schedule = Schedule::GAME;
-        game.now += 60 * DAY;
-        for round in 0..2 {
-            game.play_to(10 + 2 * night + round);
-            let run = schedule.run(game.machine.subject(), &game.target, game.now, |_| {}).unwrap();
-            assert_eq!(run.problem, None);
-            game.now += run.wait.as_secs();
-        }
-    }
-    let backups = game.catalog().backups;
-    let spans: Vec<_> = backups.iter().map(|backup| (backup.after.0, backup.newest.0)).collect();
-    let nights =
-        [16, 18, 20, 22].map(|start| [(start - 2, start), (start - 2, start), (start, start + 1)]);
-    assert_eq!(spans, [&[(0, 12), (0, 12), (12, 14), (12, 14)], nights.as_flattened()].concat());
 }

@@ -4,6 +4,7 @@
 //! was. Each command is also compared with the blocks that the nodes really finalized.
 //! `PROPTEST_CASES` and `PROPTEST_RNG_SEED` draw more and other sequences.
 
+mod durability;
 mod operator;
 
 use std::collections::BTreeSet;
@@ -14,13 +15,11 @@ use bitcraps_protocol::block::{Header, Height};
 use proptest::prelude::*;
 
 use super::machine::{INTERVAL, Machine, START_SECONDS};
-use super::{contents, files_in, scratch};
-use crate::backup::{
-    Backup, Catalog, Directory, Intact, Restore, Retention, Schedule, Target as _,
-};
+use super::{contents, days, files_in, scratch};
+use crate::backup::{Backup, Catalog, Directory, Intact, Kind, Restore, Schedule, Unusable};
 use crate::files::quota::FREE;
 use crate::journal::{self, Aside, Repair, Scanner, final_height};
-use crate::rescue::{Restorer, is_loss_accepted};
+use crate::rescue::{Refusal, Restorer, is_loss_accepted};
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -113,7 +112,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just(Step::DeleteJournal),
         2 => (0..8000_usize).prop_map(Step::FillDisk),
         3 => prop::sample::select(&[2, 25, 800, 800, -3, -900]).prop_map(Step::MoveClock),
-        5 => mostly().prop_map(|incremental| Step::Create { full: !incremental }),
+        5 => mostly().prop_map(|is_usual| Step::Create { full: !is_usual }),
         3 => Just(Step::RunSchedule),
         2 => (prop::sample::select(&[0, 30]), mostly())
             .prop_map(|(days, has_key)| Step::Prune { days, has_key }),
@@ -279,12 +278,12 @@ impl Model {
             Step::MoveClock(hours) => self.now = self.now.saturating_add_signed(hours * 60 * 60),
             Step::Create { full } => self.create(node, full),
             Step::RunSchedule => self.keeping_backups(|model| model.run_schedule(node)),
-            Step::Prune { days, has_key } => self.keeping_backups(|model| {
+            Step::Prune { days: count, has_key } => self.keeping_backups(|model| {
                 let keypair = has_key.then_some(&model.machines[node].keypair);
-                let retention = Retention::Seconds(days * DAY);
-                for old in model.catalog(node).obsolete(retention, keypair).unwrap() {
-                    model.target.remove(&old.name).unwrap();
-                }
+                let catalog = model.catalog(node);
+                model.unless_full(
+                    catalog.prune(&catalog.plan_pruning(days(count), keypair), keypair),
+                );
             }),
             Step::Verify => self.verify(node),
             Step::Repair { from } => self.repair(node, from),
@@ -326,9 +325,8 @@ impl Model {
 
     fn create(&self, node: usize, full: bool) {
         let machine = &self.machines[node];
-        let mut catalog = self.catalog(node);
-        let base = if full { None } else { machine.subject().base(&mut catalog, None).unwrap() };
-        let created = machine.subject().create(&mut catalog, base.as_ref());
+        let kind = if full { Kind::Full } else { Kind::Requested };
+        let created = machine.back_up(&mut self.catalog(node), kind);
         let Some(created) = self.unless_full(created) else { return };
         let intact = self.catalog(node).verify(&created, &machine.keypair).expect("it verifies");
         if let Some(tip) = machine.stored_tip() {
@@ -360,10 +358,7 @@ impl Model {
     fn verify(&self, node: usize) {
         FREE.set(usize::MAX);
         let machine = &self.machines[node];
-        let intact = self.catalog(node).choose(&machine.keypair).unwrap().intact;
-        let height = intact.as_ref().map(|intact| intact.verified.height);
-        assert_eq!(height, self.best_backup(node), "the default is the highest");
-        let Some(intact) = intact else { return };
+        let Some(intact) = self.default_backup(node) else { return };
         let home = scratch();
         let name = machine.genesis.name.to_string();
         let mut new = Machine::new(home.path(), &name, machine.keypair.seed()[0]);
@@ -403,7 +398,7 @@ impl Model {
         let mut catalog = self.catalog(node);
         let intact = match backup.and_then(|index| pick(catalog.backups.clone(), index)) {
             Some(named) => catalog.verify(&named, &machine.keypair).ok(),
-            None => catalog.choose(&machine.keypair).unwrap().intact,
+            None => self.default_backup(node),
         };
         let Some(intact) = intact else { return };
         let before = machine.stored_tip();
@@ -427,12 +422,15 @@ impl Model {
         let before = machine.stored_tip();
         let was_unused = journal::is_unused(&machine.journal()).unwrap();
         let restorer = Restorer::new(data_dir, Some(&self.target), self.now);
-        let Some(restored) = self.unless_full(restorer.restore(genesis, keypair)) else {
-            return;
+        let default = self.default_backup(node).map(|intact| intact.verified.height);
+        let restored = match restorer.restore(genesis, keypair) {
+            Err(Refusal::Unusable(Unusable::Undecided(_))) => None,
+            result => self.unless_full(result),
         };
+        let Some(restored) = restored else { return };
         if was_unused {
             let height = restored.effect.as_ref().map_or(Height(0), |effect| effect.height);
-            assert!(Some(height) >= self.best_backup(node), "it ignores the best backup");
+            assert!(Some(height) >= default, "it ignores the default backup");
         }
         let Some(effect) = restored.effect else { return };
         let after = self.check_replacement(node, before.zip(effect.aside.as_deref()), 0);
@@ -487,14 +485,22 @@ impl Model {
         own.max(old).max(self.backup_above(node, own.max(old))).unwrap_or_default()
     }
 
+    /// The model `durability` checks that it is the right one.
+    fn default_backup(&self, node: usize) -> Option<Intact> {
+        match self.catalog(node).choose(&self.machines[node].keypair) {
+            Err(Unusable::Undecided(_)) => None,
+            choice => choice.unwrap().intact,
+        }
+    }
+
     fn best_backup(&self, node: usize) -> Option<Height> {
         self.backup_above(node, None)
     }
 
-    /// Finds the highest backup above `height` that verifies by name.
+    /// Finds the highest file above `height` that verifies by name.
     fn backup_above(&self, node: usize, height: Option<Height>) -> Option<Height> {
         let mut catalog = self.catalog(node);
-        let mut backups = catalog.backups.clone();
+        let mut backups: Vec<_> = catalog.files().cloned().collect();
         backups.retain(|backup| Some(backup.newest) > height);
         backups.sort_by_key(|backup| backup.newest);
         let keypair = &self.machines[node].keypair;

@@ -32,8 +32,7 @@ fn play(machine: &mut Machine, payments: u8) {
 fn back_up(machine: &Machine, folder: &Path, second: u64) -> Backup {
     let target = Directory::new(folder);
     let mut catalog = Catalog::open(&target, machine.origin(), START_SECONDS + second).unwrap();
-    let base = machine.subject().base(&mut catalog, None).unwrap();
-    machine.subject().create(&mut catalog, base.as_ref()).unwrap()
+    machine.back_up(&mut catalog, Kind::Requested).unwrap()
 }
 
 fn import_key(home: &DataDir, game: &Machine, existing: ExistingKey) -> Result<(), Refusal> {
@@ -99,19 +98,18 @@ fn every_source_returns_its_last_block_and_stays_unchanged() {
     let mut game = hosted(&disks.join("laptop/home/pat/.local/share"), "bitcraps", 1, 1);
     game.data_dir.write("group-link", b"secret\n").unwrap();
     let folder = disks.join("usb/games/friday");
-    let full = back_up(&game, &folder, 1);
+    let first = back_up(&game, &folder, 1);
     play(&mut game, 1);
-    let incremental = back_up(&game, &folder, 2);
+    let second = back_up(&game, &folder, 2);
     play(&mut game, 1);
     let last = game.stored_tip().unwrap().height;
-    fs::copy(folder.join(&full.name), disks.join("mail.bin")).unwrap();
-    fs::copy(folder.join(backup::attachment_name(&full.name)), disks.join("mail.files")).unwrap();
+    fs::copy(folder.join(&first.name), disks.join("mail.bin")).unwrap();
     fs::write(disks.join("usb/taxes.backup"), "of another program").unwrap();
     let before = tree(&disks);
     let sources = [
-        (disks.join("usb"), incremental.newest),
-        (folder.join(&incremental.name), incremental.newest),
-        (disks.join("mail.bin"), full.newest),
+        (disks.join("usb"), second.newest),
+        (folder.join(&second.name), second.newest),
+        (disks.join("mail.bin"), first.newest),
         (game.data_dir.directory().to_owned(), last),
         (disks.join("laptop"), last),
     ];

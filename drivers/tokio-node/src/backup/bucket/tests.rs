@@ -20,7 +20,7 @@ fn bucket() -> Bucket {
 
 fn header(created: u64) -> Header {
     let origin = Origin { network: Hash([1; 32]), peer: PeerId([2; 32]) };
-    Header { origin, created, after: Height(0), salt: [3; 16] }
+    Header { version: 2, origin, created, after: Height(0), salt: [3; 16] }
 }
 
 fn bytes(count: usize) -> Vec<u8> {
@@ -35,6 +35,11 @@ fn write(bucket: &Bucket, created: u64, count: usize, name: Option<&str>) {
         // Simulates a crash.
         None => std::mem::forget(upload),
     }
+}
+
+/// Stores an attachment as releases up to 0.8.0 did.
+fn attach(bucket: &Bucket, name: &str) {
+    wait(bucket.store.put(&bucket.key(&attachment_name(name)), "keys".into())).unwrap();
 }
 
 fn content(bucket: &Bucket, name: &str) -> io::Result<Vec<u8>> {
@@ -59,9 +64,9 @@ async fn multipart_backup_round_trips() {
         let header = Some(header(10).encode());
         let found = Found { name: NAME.into(), header, bytes: count as u64 };
         let listed: Vec<Found> = bucket.list().unwrap().into_iter().map(Result::unwrap).collect();
-        assert_eq!(listed, [found]);
+        assert_eq!((listed, bucket.list_names().unwrap()), (vec![found], vec![NAME.into()]));
         assert_eq!(bucket.read_attachment(NAME).unwrap(), None);
-        bucket.write_attachment(NAME, b"keys").unwrap();
+        attach(&bucket, NAME);
         assert_eq!(bucket.read_attachment(NAME).unwrap().unwrap(), b"keys");
         assert_eq!(bucket.list().unwrap().len(), 1);
         assert_eq!(bucket.leftovers(u64::MAX).unwrap(), Vec::<String>::new());
@@ -94,8 +99,8 @@ async fn incomplete_backup_is_unlisted_and_removable() {
 async fn attachment_without_an_index_is_a_leftover() {
     let bucket = bucket();
     let [whole, orphan] = [10, 20].map(|created| format!("{created}-{:032}-0-7.backup", 0));
-    bucket.write_attachment(&whole, b"keys").unwrap();
-    bucket.write_attachment(&orphan, b"keys").unwrap();
+    attach(&bucket, &whole);
+    attach(&bucket, &orphan);
     write(&bucket, 10, 100, Some(&whole));
     assert_eq!(bucket.leftovers(20).unwrap(), [""; 0], "it may still be committed");
     assert_eq!(bucket.leftovers(21).unwrap(), [attachment_name(&orphan)]);
@@ -126,7 +131,7 @@ async fn truncated_or_corrupt_index_is_rejected() {
     for length in 0..index.len() {
         wait(bucket.store.put(&key, index.slice(..length).into())).unwrap();
         assert!(content(&bucket, NAME).is_err(), "cut to {length}");
-        assert!(bucket.leftovers(u64::MAX).is_err(), "the parts' owner is unknown");
+        assert!(bucket.leftovers(u64::MAX).unwrap().is_empty(), "the parts may be its own");
     }
     // The rest of the header is checked against the first part.
     for position in HEADER_BYTES..index.len() {

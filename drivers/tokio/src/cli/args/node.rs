@@ -126,27 +126,27 @@ pub(crate) struct BackupTarget {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Backup {
-    /// Create an incremental backup; the node may be running
+    /// Create a backup; the node may be running
     Create {
         #[command(flatten)]
         target: BackupTarget,
-        /// Create a full backup, even if earlier backups exist
+        /// Put all old blocks into the backup itself, and not into history files
         #[arg(long)]
         full: bool,
         /// Only show what would be backed up
         #[arg(long)]
         dry_run: bool,
     },
-    /// List the backups, oldest first
+    /// List the backups, oldest first, and whether each can be restored
     List {
         #[command(flatten)]
         target: BackupTarget,
     },
-    /// Verify a backup and those it depends on by replaying them as a starting node would
+    /// Replay a backup as a starting node would; without a name, also check all other files
     Verify {
         #[command(flatten)]
         target: BackupTarget,
-        /// Name of the backup [default: the newest of this identity]
+        /// Name of the backup [default: this identity's, as it was played last]
         name: Option<String>,
     },
     /// Verify a backup and restore it into the data directory
@@ -154,7 +154,7 @@ pub(crate) enum Backup {
     Restore {
         #[command(flatten)]
         target: BackupTarget,
-        /// Name of the backup [default: the newest of this identity]
+        /// Name of the backup [default: this identity's, as it was played last]
         name: Option<String>,
         /// Move an existing journal aside, even if it has blocks that the backup lacks
         #[arg(long)]
@@ -163,7 +163,7 @@ pub(crate) enum Backup {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Delete this node's old backups that a verified one replaces, and incomplete backups
+    /// Delete this node's old backups whose blocks intact files have, and incomplete backups
     Prune {
         #[command(flatten)]
         target: BackupTarget,

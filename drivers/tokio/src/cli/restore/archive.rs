@@ -1,5 +1,4 @@
-//! The file of `game export`: a gzipped tar archive with a full backup and the files that are not
-//! in the chain.
+//! The file of `game export`: a gzipped tar archive with a full backup and the identity.
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};

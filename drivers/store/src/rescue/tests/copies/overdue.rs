@@ -14,7 +14,7 @@ struct OldCopy {
 
 impl OldCopy {
     fn new() -> Self {
-        let mut game = Game::at_height(5);
+        let mut game = Game::of_earlier_release(5);
         let journal = game.machine.journal();
         let old = contents(&journal);
         let close_night = |game: &Game, height| {
@@ -175,7 +175,7 @@ fn record_of_an_earlier_restore_does_not_hide_later_files() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn killed_restore_can_be_repeated_with_later_backups() {
     let is_killed = |changes: &usize| {
-        let mut game = Game::at_height(3);
+        let mut game = Game::of_earlier_release(3);
         let back_up = |game: &mut Game, height| {
             game.play_to(height);
             game.put(&["nights"], &format!("{height}"));

@@ -23,6 +23,7 @@ use self::program::Interruption;
 use super::super::flaw::Flaw;
 use super::super::{files_in, scratch};
 use super::{Damage, DamageKind, damage, pick};
+use crate::backup::earlier;
 use crate::files;
 use crate::rescue::step::Command;
 
@@ -70,6 +71,8 @@ enum Event {
     OmitFiles {
         keeps_old_disk: bool,
     },
+    /// Ends the backups of 0.8.0, with which a sequence begins if it has this event or omits `.files`.
+    Upgrade,
     /// Seals the key, and forgets the passphrase.
     ForgetPassphrase,
     Repair,
@@ -124,6 +127,7 @@ fn event() -> impl Strategy<Value = Event> {
         2 => (any::<bool>(), damage())
             .prop_map(|(is_local, damage)| Event::DamageBackup { is_local, damage }),
         3 => any::<bool>().prop_map(|keeps_old_disk| Event::OmitFiles { keeps_old_disk }),
+        2 => Just(Event::Upgrade),
         1 => Just(Event::ForgetPassphrase),
         1 => Just(Event::Repair),
         3 => Just(Event::Move),
@@ -372,6 +376,8 @@ impl Sequence {
     fn play(&self, root: &Path, host: &mut Host) -> BTreeSet<&'static str> {
         let mut reached = BTreeSet::from(["all"]);
         let mut copies = Vec::new();
+        let mut events = self.weeks.iter().flat_map(|(events, _)| events);
+        earlier::set(events.any(|event| matches!(event, Event::Upgrade | Event::OmitFiles { .. })));
         host.first_night();
         for (events, night) in &self.weeks {
             let copy = root.join(format!("copy-{}", copies.len()));
@@ -414,6 +420,7 @@ impl Event {
                 let is_omitted = |path: &PathBuf| path.extension().is_some_and(|it| it == "files");
                 files_in(&host.second).into_iter().filter(is_omitted).for_each(|it| delete(&it));
             }
+            Self::Upgrade => earlier::set(false),
             Self::ForgetPassphrase => host.program.seal(),
             Self::Repair if home.exists() => drop(host.run(Command::Repair)),
             Self::Repair => {}

@@ -2,22 +2,21 @@
 
 mod attachment;
 mod damage;
+mod listing;
+mod prune;
 
 use std::path::Path;
 
-use bitcraps_host::api::night::counted;
 use bitcraps_host::backup::location::{Concern, Location};
 use bitcraps_host::backup::{
-    self, Backup, BackupError, Catalog, Directory, Intact, Listing, Restore, Retention, Subject,
-    Target,
+    self, Backup, Catalog, Created, Directory, Intact, Kind, Listing, Restore, Retention, Subject,
+    Target, Unusable,
 };
-use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
 use bitcraps_host::rescue::Restorer;
-use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::backup::{hours_ago, target, unix_seconds};
+use bitcraps_tokio::backup::{target, unix_seconds};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use jiff::Timestamp;
@@ -26,9 +25,8 @@ use serde::Serialize;
 
 use self::attachment::AttachmentView;
 use crate::cli::args::{Backup as Command, BackupTarget};
-use crate::cli::exit::{No, Usage, sentence};
-use crate::cli::keys::unattended_identity;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::exit::{Usage, sentence};
+use crate::cli::output::{Output, aside, grouped, plain};
 use crate::cli::restore::advice::{self, identity};
 use crate::cli::restore::backup_wait;
 
@@ -39,25 +37,13 @@ const CONCURRENT_READS: usize = 16;
 struct View {
     name: String,
     created: u64,
-    /// Whether it covers everything up to `height`, not only the blocks after `after`.
+    /// Whether it has all blocks up to `height`, not only those after `after`.
     full: bool,
     after: u64,
     height: u64,
     bytes: u64,
     network: String,
     peer: String,
-    /// Its `.files`, which only `list` reads.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    attachment: Option<AttachmentView>,
-}
-
-#[derive(Debug, Serialize)]
-struct PrunedView {
-    removed: Vec<View>,
-    /// Leftovers of incomplete backups.
-    unfinished: Vec<String>,
-    /// The `.files` without a backup.
-    orphans: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -69,10 +55,12 @@ struct VerifiedView {
     restored: bool,
     /// The final blocks of a replaced journal that the backup lacks.
     lost_blocks: u64,
+    /// The first and the last of each run of earlier blocks that the files lack.
+    missing_blocks: Vec<[u64; 2]>,
     /// The directory to which that journal is moved.
     aside: Option<String>,
     attachment: AttachmentView,
-    /// The other files that are damaged or unreadable. Only `verify` without a name looks for them.
+    /// The files that are damaged or unreadable, which only `verify` lists.
     #[serde(skip_serializing_if = "Option::is_none")]
     damaged: Option<Vec<String>>,
 }
@@ -91,19 +79,23 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             if let Some(Concern { reason, next }) = location.and_then(|found| found.absence()) {
                 return Err(Usage(format!("{reason}; {next}")).into());
             }
-            create(&data_dir, &*target_of(config, &target)?, full, dry_run, output)
+            create(config, &*target_of(config, &target)?, full, dry_run, output)
         }
-        Command::List { target } => list(&data_dir, &*target_of(config, &target)?, output),
+        Command::List { target } => listing::list(&data_dir, &*target_of(config, &target)?, output),
         Command::Verify { target, name } => {
             let target = target_of(config, &target)?;
             let keypair = identity(&data_dir)?.keypair;
             let _progress = backup_wait::show_progress();
             let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
-            if let Err(error) = data_dir.note_verified(unix_seconds()) {
+            let damaged = damage::find(&*target, &intact, name.is_none(), &keypair)?;
+            if damaged.is_empty()
+                && let Err(error) = data_dir.note_verified(unix_seconds())
+            {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            let damaged = name.is_none().then(|| damage::report(&*target, &intact.chain, &keypair));
-            print_verified(&intact, (&*target, &keypair), None, false, damaged.transpose()?, output)
+            let source = (&*target, &keypair);
+            print_verified(&intact, source, None, false, Some(damaged.clone()), output)?;
+            damage::fail(&damaged)
         }
         Command::Restore { target, name, replace, dry_run } => {
             let target = target_of(config, &target)?;
@@ -141,58 +133,15 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             Ok(())
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
-            let target = target_of(config, &target)?;
-            let Listing { backups, unreadable } = backup::list(&*target)?;
-            if !unreadable.is_empty() {
-                // An unreadable backup may depend on any of the others.
-                return Err(anyhow::Error::msg(reasons(&unreadable)).context("nothing was deleted"));
-            }
-            let obsolete = obsolete(&data_dir, &*target, &backups, keep_days)?;
-            let unfinished = target.leftovers(hours_ago(unfinished_hours))?;
-            if dry_run && !(obsolete.is_empty() && unfinished.is_empty()) {
-                target.check_writable()?;
-            }
-            if !dry_run {
-                obsolete.iter().rev().try_for_each(|it| target.remove(&it.name))?;
-                unfinished.iter().try_for_each(|it| target.remove_leftover(it))?;
-            }
-            let removed = obsolete.iter().map(View::of).collect();
-            let is_orphan = |name: &String| name.ends_with(backup::ATTACHMENT_EXTENSION);
-            let (orphans, unfinished) = unfinished.into_iter().partition(is_orphan);
-            let view = PrunedView { removed, unfinished, orphans };
-            let verb = if dry_run { "would delete" } else { "deleted" };
-            let words = || {
-                let removed = view.removed.len();
-                let unfinished = counted(view.unfinished.len() as u64, "incomplete one");
-                let all = counted(backups.len() as u64, "backup");
-                let rest = match view.orphans.len() {
-                    0 => String::new(),
-                    count => format!(", and {count} .files without a backup"),
-                };
-                format!("{verb} {removed} of {all} and {unfinished}{rest}")
-            };
-            output.answer(&view, words)
+            let retention = retention(config, keep_days);
+            let limits = prune::Limits { retention, unfinished_hours };
+            prune::prune(&data_dir, &*target_of(config, &target)?, limits, dry_run, output)
         }
     }
 }
 
-fn list(data_dir: &DataDir, target: &dyn Target, output: Output) -> anyhow::Result<()> {
-    let identity = unattended_identity(data_dir).ok().flatten();
-    let keypair = identity.as_ref().map(|identity| &identity.keypair);
-    let Listing { backups, unreadable } = match keypair {
-        Some(keypair) => backup::list_with_key(target, keypair, None)?,
-        None => backup::list(target)?,
-    };
-    if backups.is_empty() && unreadable.is_empty() {
-        aside(&format!("there are no backups in {}", describe(target)));
-    }
-    let attachments = read_each(&backups, |backup| AttachmentView::read(target, backup, keypair));
-    let view = |(backup, attachment)| View { attachment: Some(attachment), ..View::of(backup) };
-    let views: Vec<View> = backups.iter().zip(attachments).map(view).collect();
-    if output.json || !views.is_empty() {
-        output.answer(&views, || views.iter().map(|view| view.words() + "\n").collect())?;
-    }
-    all_readable(&unreadable)
+fn retention(config: &Settings, days: u64) -> Retention {
+    Retention { seconds: days.saturating_mul(24 * 60 * 60), blocks: config.history.value.blocks() }
 }
 
 /// Returns the results of `read` for each of `backups`, in order.
@@ -215,70 +164,41 @@ fn describe(target: &dyn Target) -> String {
 }
 
 fn create(
-    data_dir: &DataDir,
+    config: &Settings,
     target: &dyn Target,
     full: bool,
     dry_run: bool,
     output: Output,
 ) -> anyhow::Result<()> {
+    let data_dir = DataDir::new(&config.data_dir.value);
     let genesis = data_dir.genesis()?;
-    let keypair = identity(data_dir)?.keypair;
+    let keypair = identity(&data_dir)?.keypair;
     let subject = Subject::new(data_dir.directory(), &genesis, &keypair);
-    let damage = subject.damage()?;
+    let (origin, now) = (subject.origin(), unix_seconds());
     // A full backup needs no permission to list the target.
-    let listing = backup::list(target).or_else(|error| full.then(Listing::default).ok_or(error))?;
-    let mut catalog = Catalog::of(target, listing, subject.origin(), unix_seconds());
-    let base = if full { None } else { subject.base(&mut catalog, None)? };
+    let unlisted = || Catalog::of(target, Listing::default(), origin, now);
+    let mut catalog =
+        Catalog::of_names(target, origin, now).or_else(|error| full.then(unlisted).ok_or(error))?;
     if dry_run {
+        let damage = subject.damage()?;
         target.check_writable()?;
-        let after = base.map(|base| format!(" after height {}", base.newest)).unwrap_or_default();
-        output.words(&format!("would back up everything{after} to {}", target.place()))?;
+        output.words(&format!("would back up everything to {}", target.place()))?;
         return damage.map_or(Ok(()), |damage| Err(damage.into()));
     }
-    let created = subject.create(&mut catalog, base.as_ref())?;
-    if let Some(damage) = damage {
-        let stored = format!("backed up only the readable blocks, up to {}", created.newest);
-        return Err(anyhow::Error::new(damage).context(stored));
+    let kind = if full { Kind::Full } else { Kind::Requested };
+    let Created { backup, fault } = subject.create(&mut catalog, kind)?;
+    let _progress = backup_wait::show_progress();
+    let stored = |what| format!("backed up only {what}, up to block {}", grouped(backup.newest.0));
+    let gap = subject.add_history(&mut catalog, &backup, retention(config, backup::KEPT_DAYS));
+    if let Some(fault) = fault {
+        return Err(anyhow::Error::new(fault).context(stored("what can be read")));
     }
-    for warning in catalog.shortfall(&created).into_iter().chain(catalog.problem()) {
+    let gap =
+        gap.map_err(|error| anyhow::Error::new(error).context(stored("the newest blocks")))?;
+    for warning in catalog.shortfall(&backup, &keypair).into_iter().chain(gap) {
         aside(&format!("warning: {warning}"));
     }
-    output.answer(&View::of(&created), || View::of(&created).words())
-}
-
-/// Returns the backups of this identity that can be deleted. Without an identity, as on a backup
-/// server, each node's backups are judged separately.
-fn obsolete(
-    data_dir: &DataDir,
-    target: &dyn Target,
-    backups: &[Backup],
-    keep_days: u64,
-) -> anyhow::Result<Vec<Backup>> {
-    let own = Identity::outside(data_dir.directory())?;
-    let identity = unattended_identity(data_dir)?;
-    let keypair = identity.as_ref().map(|identity| &identity.keypair);
-    let retention = Retention::Seconds(keep_days.saturating_mul(24 * 60 * 60));
-    let mut origins: Vec<Origin> = backups.iter().map(|backup| backup.origin).collect();
-    origins.retain(|origin| own.is_none_or(|own| own.address.peer == origin.peer));
-    origins.sort_by_key(|origin| (origin.network, origin.peer));
-    origins.dedup();
-    let mut obsolete = Vec::new();
-    for origin in origins {
-        let listing = Listing { backups: backups.to_vec(), unreadable: Vec::new() };
-        let mut catalog = Catalog::of(target, listing, origin, unix_seconds());
-        obsolete.extend(catalog.obsolete(retention, keypair)?);
-    }
-    Ok(obsolete)
-}
-
-/// Fails if any backup was unreadable. Called after the listing is printed.
-fn all_readable(unreadable: &[BackupError]) -> anyhow::Result<()> {
-    if unreadable.is_empty() { Ok(()) } else { Err(No(reasons(unreadable)).into()) }
-}
-
-fn reasons(unreadable: &[BackupError]) -> String {
-    let each = |error: &BackupError| exit::sentence(anyhow::Chain::new(error));
-    unreadable.iter().map(each).collect::<Vec<_>>().join("; ")
+    output.answer(&View::of(&backup), || View::of(&backup).words())
 }
 
 /// Returns a warning if `flag`, or else the `backup` setting, may not lead to the intended place.
@@ -318,19 +238,7 @@ fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn 
     Ok(target::open(place, &config.data_dir.value)?)
 }
 
-/// Returns the name or path of the file that `error` concerns.
-fn file_of(error: &BackupError) -> Option<&str> {
-    match error {
-        BackupError::NotBackup { name: file }
-        | BackupError::Foreign { name: file, .. }
-        | BackupError::Damaged { name: file, .. }
-        | BackupError::Missing { name: file, .. }
-        | BackupError::Io { place: file, .. } => Some(file),
-        BackupError::Journal(_) | BackupError::Exists { .. } => None,
-    }
-}
-
-/// Verifies the backup `name`, or else this node's highest, with the backups it depends on.
+/// Verifies the backup or history file `name`, or else the node's default backup.
 fn select(
     data_dir: &DataDir,
     target: &dyn Target,
@@ -339,7 +247,8 @@ fn select(
 ) -> anyhow::Result<Intact> {
     let mut listing = backup::list_with_key(target, keypair, name)?;
     let network = data_dir.genesis().ok().map(|genesis| genesis.network());
-    let wanted = listing.backups.iter().filter(|backup| match name {
+    let history = listing.history.iter().filter(|_| name.is_some());
+    let wanted = listing.backups.iter().chain(history).filter(|backup| match name {
         Some(name) => backup.name == name,
         None => backup.origin.peer == keypair.peer(),
     });
@@ -347,9 +256,7 @@ fn select(
     let Some(found) = wanted.max_by_key(|backup| Some(backup.origin.network) == network).cloned()
     else {
         if let Some(name) = name {
-            listing
-                .unreadable
-                .retain(|error| file_of(error).is_some_and(|file| file.contains(name)));
+            listing.unreadable.retain(|error| error.file().is_some_and(|file| file.contains(name)));
         }
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
         let missing = Usage(format!("there is no backup {name} in {}", describe(target)));
@@ -357,8 +264,14 @@ fn select(
     };
     let mut catalog = Catalog::of(target, listing, found.origin, unix_seconds());
     let highest = catalog.height();
-    let intact =
-        if name.is_some() { catalog.verify(&found, keypair)? } else { best(catalog, keypair)? };
+    let intact = match name {
+        Some(_) => catalog.verify(&found, keypair)?,
+        None => best(data_dir, catalog, keypair)?,
+    };
+    let skipped = intact.skipped.iter().map(ToString::to_string);
+    for warning in skipped.chain(intact.verified.missing.warning()) {
+        aside(&format!("warning: {}", plain(&warning)));
+    }
     if highest > intact.verified.height {
         let blocks = grouped(highest.0 - intact.verified.height.0);
         aside(&format!("warning: another backup has more final blocks: {blocks} beyond this one"));
@@ -366,8 +279,14 @@ fn select(
     Ok(intact)
 }
 
-fn best(catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
-    let choice = catalog.choose(keypair)?;
+fn best(data_dir: &DataDir, catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
+    let choice = match catalog.choose(keypair) {
+        Err(Unusable::Undecided(branches)) => {
+            let question = advice::guide(data_dir).branch_question(&*branches);
+            return Err(Usage(question.to_string()).into());
+        }
+        choice => choice?,
+    };
     for warning in choice.warnings {
         aside(&format!("warning: {}", sentence(&warning.into())));
     }
@@ -377,7 +296,7 @@ fn best(catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
     if let Some(last) = choice.intact.as_ref().and_then(|intact| intact.chain.last()) {
         let height = grouped(last.newest.0);
         aside(&format!(
-            "to use the highest intact backup, of height {height}, name it: {}",
+            "to use the last intact backup, of height {height}, name it: {}",
             last.name
         ));
     }
@@ -385,7 +304,7 @@ fn best(catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
 }
 
 fn print_verified(
-    Intact { chain, verified }: &Intact,
+    Intact { chain, verified, .. }: &Intact,
     (target, keypair): (&dyn Target, &Keypair),
     plan: Option<&Restore<'_>>,
     restored: bool,
@@ -406,6 +325,7 @@ fn print_verified(
         height: verified.height.0,
         state_root: verified.state_root.to_string(),
         restored,
+        missing_blocks: verified.missing.heights(),
         lost_blocks: plan.map_or(0, |plan| plan.lost_blocks),
         aside: plan.and_then(|plan| plan.aside.as_ref()).map(|path| path.display().to_string()),
     };
@@ -441,7 +361,6 @@ impl View {
             bytes: backup.bytes,
             network: backup.origin.network.to_string(),
             peer: backup.origin.peer.to_string(),
-            attachment: None,
         }
     }
 
@@ -449,14 +368,12 @@ impl View {
         let (height, bytes) = (grouped(self.height), grouped(self.bytes));
         let what = match self.full {
             true => "full".into(),
-            false => format!("after height {}", grouped(self.after)),
+            false => format!("with the blocks after {}", grouped(self.after)),
         };
         let time = Timestamp::from_second(self.created.cast_signed()).unwrap_or(Timestamp::MAX);
         let time =
             time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string();
-        let name = &self.name;
-        let secrets = self.attachment.as_ref().map(|files| format!("; {}", files.words()));
-        let secrets = secrets.unwrap_or_default();
-        format!("{name:<32} up to height {height}, {what}, {bytes} bytes, made {time}{secrets}")
+        let name = plain(&self.name);
+        format!("{name:<32} up to height {height}, {what}, {bytes} bytes, made {time}")
     }
 }

@@ -308,8 +308,8 @@ impl Host {
             | NameLaterBackups | GiveUpLaterNights => true,
             BeginNewGame | BeginNewGameWithOptions | GiveUpChips => false,
             PlayWithBots | JoinFriends | SetUpValidators | RejoinAsGuest | KeepOlderState
-            | ThenRestore | AskFriend | FetchFromPeers | SetJournalAside | PreviewOtherBranch
-            | SwitchBranch => false,
+            | ChooseBranch(..) | ThenRestore | AskFriend | FetchFromPeers | SetJournalAside
+            | PreviewOtherBranch | SwitchBranch => false,
         }
     }
 

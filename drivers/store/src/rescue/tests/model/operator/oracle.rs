@@ -2,6 +2,7 @@
 //! intact if its bytes are unchanged, so the code that verifies, ranks and merges backups has no
 //! say.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,9 +30,12 @@ pub(super) struct Oracle {
 /// A backup as it was written.
 struct Written {
     bytes: Vec<u8>,
-    attachment: Vec<u8>,
+    /// The `.files` beside it, if it is of an earlier release.
+    attachment: Option<Vec<u8>>,
     /// The last block of the backup that it extends.
     base: Option<Header>,
+    /// The number of backups before it.
+    number: usize,
     tip: Header,
     files: Files,
 }
@@ -49,7 +53,7 @@ pub(super) struct Files {
 pub(super) struct Best {
     /// The height that the journal reaches by itself.
     pub(super) own: Height,
-    /// The height of the best intact backup on the journal's branch.
+    /// The height of the intact backup on the journal's branch that was played last.
     pub(super) backed_up: Height,
     pub(super) copies: Vec<Files>,
     /// Whether the directory has its genesis.
@@ -80,10 +84,13 @@ impl Oracle {
         for backup in backups.into_iter().filter(|backup| backup.created == now) {
             let path = place.join(&backup.name);
             let Some(tip) = block(backup.newest) else { continue };
+            let (number, is_earlier) = (self.backups.len(), !backup.stands_alone());
+            let attachment = || fs::read(path.with_extension("files")).expect("a backup is whole");
             self.backups.entry(backup.name).or_insert_with(|| Written {
                 bytes: fs::read(&path).unwrap(),
-                attachment: fs::read(path.with_extension("files")).expect("a backup is whole"),
-                base: block(backup.after),
+                attachment: is_earlier.then(attachment),
+                base: block(backup.after).filter(|_| is_earlier),
+                number,
                 tip,
                 files: Files::of(&machine.data_dir),
             });
@@ -113,7 +120,10 @@ impl Oracle {
         let local = data_dir.game_backups();
         let places = [local.as_path(), second];
         let intact = places.iter().flat_map(|place| self.intact(place));
-        let backed_up = intact.map(|(_, it)| it.tip).filter(fits).map(|tip| tip.height).max();
+        let mut intact: Vec<_> = intact.map(|(_, it)| it).filter(|it| fits(&it.tip)).collect();
+        intact.sort_by_key(|backup| Reverse(backup.number));
+        let continued = |last, other| if machine.leads_to(&other, &last) { other } else { last };
+        let backed_up = intact.iter().map(|it| it.tip).reduce(continued).map(|tip| tip.height);
         copies.extend(places.iter().flat_map(|place| self.copies(place)));
         let has_genesis = data_dir.has_genesis();
         let is_undated = branch.is_none() && self.intact(&local).is_empty();
@@ -124,7 +134,11 @@ impl Oracle {
     /// Returns the files that accompany the intact backups in `place`.
     pub(super) fn copies(&self, place: &Path) -> Vec<Files> {
         let mut intact = self.intact(place);
-        intact.retain(|(path, it)| has_content(&path.with_extension("files"), &it.attachment));
+        intact.retain(|(path, it)| {
+            it.attachment
+                .as_ref()
+                .is_none_or(|bytes| has_content(&path.with_extension("files"), bytes))
+        });
         intact.into_iter().map(|(_, backup)| backup.files).collect()
     }
 

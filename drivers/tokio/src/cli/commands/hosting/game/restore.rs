@@ -30,7 +30,9 @@ struct View {
     lost_blocks: u64,
     /// The directory to which the old journal is moved.
     aside: Option<String>,
-    /// The most recent backup, if it is of another branch.
+    /// The first and the last of each run of earlier blocks that the backups lack.
+    missing_blocks: Vec<[u64; 2]>,
+    /// A higher backup, if it is of a branch that the game has left.
     other_branch: Option<String>,
     /// The other files that are restored.
     files: Vec<String>,
@@ -125,6 +127,7 @@ impl View {
             time_ms: effect.map(|effect| effect.time.as_millis()),
             lost_blocks: effect.map_or(0, |effect| effect.lost_blocks),
             aside: effect.and_then(|effect| Some(effect.aside.as_ref()?.display().to_string())),
+            missing_blocks: effect.map(|effect| effect.missing.heights()).unwrap_or_default(),
             other_branch: effect.and_then(|effect| Some(effect.other_branch.clone()?.1)),
             files: restored.files.clone(),
             privacy_unknown: restored.is_privacy_unknown,

@@ -1,6 +1,8 @@
-//! Describes a backup's attachment, `.files`, for the `backup` commands.
+//! Describes the files that accompany a backup's blocks, for the `backup` commands.
 
-use bitcraps_host::backup::{Attached, Backup, BackupError, Target, attachment_name};
+use bitcraps_host::backup::{
+    ATTACHMENT_EXTENSION, Attached, Backup, BackupError, Target, attachment_name,
+};
 use bitcraps_host::data_dir::layout;
 use bitcraps_protocol::identity::Keypair;
 use serde::Serialize;
@@ -10,6 +12,7 @@ use crate::cli::output::plain;
 
 #[derive(Debug, Serialize)]
 pub(super) struct AttachmentView {
+    /// The file that has them: the backup, or the `.files` of an earlier release.
     name: String,
     state: State,
     /// The secret files in it, if it is intact.
@@ -49,7 +52,9 @@ impl AttachmentView {
         };
         let is_secret = |name: &String| layout::find(name).is_some_and(|row| row.is_secret);
         let (secrets, others) = files.into_iter().partition(is_secret);
-        Self { name: attachment_name(&backup.name), state, secrets, others, error }
+        let name =
+            if backup.stands_alone() { backup.name.clone() } else { attachment_name(&backup.name) };
+        Self { name, state, secrets, others, error }
     }
 
     pub(super) fn words(&self) -> String {
@@ -57,8 +62,8 @@ impl AttachmentView {
             State::Intact if self.secrets.is_empty() => "secrets: the node had none".into(),
             State::Intact => format!("secrets: {}", plain(&self.secrets.join(", "))),
             State::Encrypted => "secrets: stored, and only its key shows which".into(),
-            State::Missing => "secrets: none, because its .files is missing".into(),
-            State::Damaged => "secrets: none, because its .files is damaged".into(),
+            State::Missing => "secrets: none, because they are missing".into(),
+            State::Damaged => "secrets: none, because they are damaged".into(),
             State::Unreadable => {
                 format!("secrets: unknown: {}", self.error.as_deref().unwrap_or_default())
             }
@@ -69,12 +74,19 @@ impl AttachmentView {
     pub(super) fn warning(&self) -> Option<String> {
         match self.state {
             State::Intact | State::Encrypted => None,
-            State::Missing | State::Damaged | State::Unreadable => Some(format!(
-                "warning: this backup alone cannot restore a private network's keys, a game's link \
-                 or spare keys. If you have an intact {}, copy it beside the backup; otherwise make \
-                 a new backup",
-                plain(&self.name)
-            )),
+            State::Missing | State::Damaged | State::Unreadable => {
+                let remedy = match self.name.ends_with(ATTACHMENT_EXTENSION) {
+                    true => &format!(
+                        "If you have an intact {}, copy it beside the backup; otherwise make",
+                        plain(&self.name)
+                    ),
+                    false => "Make",
+                };
+                Some(format!(
+                    "warning: this backup alone cannot restore a private network's keys, a game's \
+                     link or spare keys. {remedy} a new backup"
+                ))
+            }
         }
     }
 }

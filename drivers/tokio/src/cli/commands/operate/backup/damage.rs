@@ -1,57 +1,58 @@
-//! Finds the damaged files that `backup verify` did not need. Each is a lost reserve: the second copy
-//! of old blocks, or an earlier state.
+//! Finds the damaged files for `backup verify`.
 
+use std::collections::BTreeSet;
 use std::io;
 
-use bitcraps_host::backup::{self, Backup, BackupError, Catalog, Target, attachment_name};
+use bitcraps_host::backup::{self, Attached, Backup, BackupError, Catalog, Intact, Target};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::unix_seconds;
 
-use super::{file_of, read_each};
-use crate::cli::output::{aside, grouped, plain};
+use super::read_each;
+use crate::cli::exit::No;
+use crate::cli::output::plain;
 
-/// Reads all files of the node to which the verified `chain` belongs. Warns of those that are damaged
-/// or unreadable, and returns their names.
-pub(super) fn report(
+/// Returns the names of the damaged or unreadable files among those of the `intact` chain, or of all
+/// the node's files if it `reads_all`.
+pub(super) fn find(
     target: &dyn Target,
-    chain: &[Backup],
+    intact: &Intact,
+    reads_all: bool,
     keypair: &Keypair,
 ) -> Result<Vec<String>, BackupError> {
-    let Some(last) = chain.last() else { return Ok(Vec::new()) };
-    let listing = backup::list_with_key(target, keypair, None)?;
-    let catalog = Catalog::of(target, listing, last.origin, unix_seconds());
-    let faults = read_each(&catalog.backups, |backup| catalog.faults(backup, keypair));
-    let faults = faults.iter().flatten().chain(&catalog.unreadable);
-    let mut names: Vec<String> =
-        faults.filter(|fault| !is_pruned(fault)).filter_map(file_of).map(str::to_owned).collect();
-    // That one has a warning of its own.
-    names.retain(|name| !name.ends_with(&attachment_name(&last.name)));
-    if !names.is_empty() {
-        aside(&format!(
-            "warning: other files are damaged or unreadable: {}. Check the disk and their \
-             permissions, and verify again. Move those that stay damaged out of the target; a \
-             running node then replaces those that it needs",
-            plain(&names.join(", "))
-        ));
-    } else if let Some(height) = catalog.lost_copy(chain) {
-        aside(&format!(
-            "warning: the backup up to height {} has lost its second copy; a running node \
-             replaces it within an hour",
-            grouped(height.0)
-        ));
+    let mut files = intact.chain.clone();
+    let mut unreadable = Vec::new();
+    if let Some(last) = intact.chain.last().filter(|_| reads_all) {
+        let listing = backup::list_with_key(target, keypair, None)?;
+        let catalog = Catalog::of(target, listing, last.origin, unix_seconds());
+        files = catalog.files().cloned().collect();
+        unreadable = catalog.unreadable;
     }
-    let holders = catalog.missing_holders(last, keypair);
-    if !holders.is_empty() {
-        aside(&format!(
-            "warning: files with this backup's older idempotency keys are missing: {}. Copy them \
-             back, or run `bitcraps backup create`",
-            plain(&holders.join(", "))
-        ));
+    let fault = |file: &Backup| {
+        backup::check(target, file, Some(keypair)).err().or_else(|| {
+            let attached = (!file.is_history()).then(|| Attached::of(target, file, Some(keypair)));
+            if let Some(Attached::Unreadable(error)) = attached { Some(error) } else { None }
+        })
+    };
+    let faults = read_each(&files, fault);
+    let faults = faults.iter().flatten().chain(&unreadable).chain(&intact.skipped);
+    let names = faults.filter(|fault| !is_pruned(fault)).filter_map(BackupError::file);
+    Ok(Vec::from_iter(names.map(str::to_owned).collect::<BTreeSet<_>>()))
+}
+
+/// Fails if any files are `damaged`.
+pub(super) fn fail(damaged: &[String]) -> anyhow::Result<()> {
+    if damaged.is_empty() {
+        return Ok(());
     }
-    Ok(names)
+    Err(No(format!(
+        "these files are damaged or unreadable: {}. Check the disk and their permissions, and verify \
+         again. Move those that stay damaged out of the target, and run `bitcraps backup create`",
+        plain(&damaged.join(", "))
+    ))
+    .into())
 }
 
 /// Returns whether the file has gone since it was listed, as when the node prunes meanwhile.
-fn is_pruned(fault: &BackupError) -> bool {
+pub(super) fn is_pruned(fault: &BackupError) -> bool {
     matches!(fault, BackupError::Io { source, .. } if source.kind() == io::ErrorKind::NotFound)
 }

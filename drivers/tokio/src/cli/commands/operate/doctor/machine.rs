@@ -63,7 +63,7 @@ fn game_backups(data_dir: &DataDir, origin: Origin) -> Finding {
     let catalog = catalog.map_err(|error| (sentence(&error.into()), next))?;
     let state = format!(
         "{}, up to block {}",
-        counted(catalog.backups.len() as u64, "file"),
+        counted(catalog.backups.len() as u64, "backup"),
         catalog.height()
     );
     catalog.problem().map_or(Ok(state), |problem| Err((problem, next)))
