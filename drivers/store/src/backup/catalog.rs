@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
@@ -103,11 +104,11 @@ impl<'a> Catalog<'a> {
         Self { backups, history, unreadable, target, origin, now, damaged, blocks }
     }
 
-    /// Lists the node's files whose headers are damaged like the others, so that they expire too.
-    pub fn adopt_damaged(&mut self) {
+    /// Lists the node's files whose headers are damaged or unreadable like the others, for pruning.
+    pub fn adopt_unreadable(&mut self) {
         let owner = Tag::of_origin(self.origin);
-        let damaged = self.unreadable.iter().filter(|error| error.is_damage());
-        let own = damaged.filter_map(|error| Backup::of_name(error.file()?, self.origin, owner));
+        let names = self.unreadable.iter().filter_map(|error| Path::new(error.file()?).file_name());
+        let own = names.filter_map(|name| Backup::of_name(name.to_str()?, self.origin, owner));
         let listing: Listing = own.chain(self.files().cloned()).map(Ok).collect();
         (self.backups, self.history) = (listing.backups, listing.history);
     }

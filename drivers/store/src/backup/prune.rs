@@ -52,12 +52,16 @@ impl Retention {
 
 impl Catalog<'_> {
     /// Plans to prune. It changes nothing. Without `keypair`, it goes by names and checksums, and
-    /// leaves whatever those do not settle.
-    pub fn plan_pruning(&self, retention: Retention, keypair: Option<&Keypair>) -> Pruning {
+    /// leaves whatever those do not settle. It fails if the best backup cannot be read now.
+    pub fn plan_pruning(
+        &self,
+        retention: Retention,
+        keypair: Option<&Keypair>,
+    ) -> Result<Pruning, BackupError> {
         let oldest = self.now.saturating_sub(retention.seconds);
         let spared = self.backups.iter().filter(|backup| backup.created < oldest).count();
         let mut plan = Pruning { spared, ..Pruning::default() };
-        let Some(best) = self.best_whole(keypair) else { return plan };
+        let Some(best) = self.best_whole(keypair)? else { return Ok(plan) };
         let mut staying: Vec<_> = self.files().cloned().collect();
         plan.main_chain.extend(chain(&staying, &best).into_iter().map(|file| file.name));
         let mut candidates = self.expired(retention.seconds, &best);
@@ -84,7 +88,7 @@ impl Catalog<'_> {
         }
         let leaving = plan.removed.iter().chain(&plan.converted);
         plan.spared -= leaving.filter(|it| !it.is_history() && it.created < oldest).count();
-        plan
+        Ok(plan)
     }
 
     /// Carries out `plan`, which was made with `keypair`.
@@ -101,15 +105,27 @@ impl Catalog<'_> {
     }
 
     /// Returns the best backup that is intact, stands alone and has its files.
-    fn best_whole(&self, keypair: Option<&Keypair>) -> Option<Backup> {
-        let is_whole = |backup: &Backup| {
-            backup.stands_alone()
-                && check(self.target, backup, keypair).is_ok()
-                && !matches!(Attached::of(self.target, backup, keypair), Attached::Missing)
-        };
-        let Some(keypair) = keypair else { return self.ranked().into_iter().find(is_whole) };
+    fn best_whole(&self, keypair: Option<&Keypair>) -> Result<Option<Backup>, BackupError> {
         let mut remaining = self.backups.clone();
-        std::iter::from_fn(|| self.take_best(&mut remaining, keypair)).find(is_whole)
+        if keypair.is_none() {
+            remaining.sort_by_key(|backup| backup.newest);
+        }
+        while let Some(backup) = match keypair {
+            Some(keypair) => self.take_best(&mut remaining, keypair),
+            None => remaining.pop(),
+        } {
+            if !backup.stands_alone() {
+                continue;
+            }
+            match check(self.target, &backup, keypair) {
+                Err(error) if error.is_damage() => continue,
+                result => result?,
+            }
+            if !matches!(Attached::of(self.target, &backup, keypair), Attached::Missing) {
+                return Ok(Some(backup));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the backups that are past `seconds` or thinned out, except for the `best` and the latest.

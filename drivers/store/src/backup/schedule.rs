@@ -160,9 +160,9 @@ impl Schedule {
             return Ok(());
         }
         let mut catalog = Catalog::open(target, subject.origin(), now)?;
-        catalog.adopt_damaged();
+        catalog.adopt_unreadable();
         let keypair = Some(subject.keypair);
-        catalog.prune(&catalog.plan_pruning(self.retention, keypair), keypair)?;
+        catalog.prune(&catalog.plan_pruning(self.retention, keypair)?, keypair)?;
         for left in target.leftovers(now.saturating_sub(UNFINISHED_HOURS * HOUR))? {
             target.remove_leftover(&left)?;
         }

@@ -119,8 +119,7 @@ impl<'a> Staging<'a> {
         &self.path
     }
 
-    /// Backs the game up. Returns the backup, and the names and paths of all files to move. If the
-    /// identity is sealed, the other secrets are encrypted to it.
+    /// Backs the game up. Returns the backup, and the names and paths of all files to move.
     pub fn export(
         &self,
         genesis: &Genesis,

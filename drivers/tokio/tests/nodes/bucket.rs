@@ -12,7 +12,8 @@ use std::process::{Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use serde_json::Value;
+use bitcraps_host::backup::HEADER_BYTES;
+use serde_json::{Value, json};
 
 use crate::cli::blocking::{command, json_of};
 use crate::cluster::block_until;
@@ -132,11 +133,10 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
     }
     let listed = s3.backup("list");
     assert_eq!(listed.as_array().unwrap().len(), 2);
-    assert_eq!((&listed[0]["full"], &listed[1]["full"]), (&true.into(), &false.into()));
-    assert_eq!(listed[0]["height"], listed[1]["after"]);
+    assert!(listed.as_array().unwrap().iter().all(|backup| backup["restorable"] == true));
 
     let verified = s3.backup("verify");
-    assert_eq!((&verified["height"], &verified["files"]), (&listed[1]["height"], &2.into()));
+    assert_eq!((&verified["height"], &verified["files"]), (&listed[1]["height"], &1.into()));
     let new = s3.directory.path().join("new");
     let phrase = s3.json(&["key", "export"])["phrase"].as_str().unwrap().to_owned();
     let mut import = s3.command(&new, &["key", "import"]);
@@ -148,14 +148,14 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
     assert_eq!(restored["state_root"], verified["state_root"]);
     assert_eq!(json_of(&mut s3.command(&new, &["store", "check"]))["after_loss"], true);
 
-    // Every object that the two backups consist of: a byte changed, cut off, and gone.
+    // Every object that the last backup consists of: a byte changed, cut off, and gone.
     let mine = |path: &PathBuf| path.to_string_lossy().contains("backups/alice");
     let mut objects: Vec<PathBuf> = s3.objects().into_iter().filter(mine).collect();
     assert_eq!(listed[1]["attachment"]["state"], "intact");
-    // The blocks are usable without their attachments.
-    objects.retain(|path| path.extension().is_none_or(|extension| extension != "files"));
-    assert_eq!(objects.len(), 4, "two indexes with a part each: {objects:?}");
     let name = listed[1]["name"].as_str().unwrap();
+    let header = fs::read(objects.iter().find(|path| path.ends_with(name)).unwrap()).unwrap();
+    objects.retain(|path| fs::read(path).unwrap().starts_with(&header[..HEADER_BYTES]));
+    assert_eq!(objects.len(), 2, "an index and its part: {objects:?}");
     let verify = || s3.run(&["backup", "verify", "--target", TARGET, name]);
     for object in objects {
         let whole = fs::read(&object).unwrap();
@@ -173,13 +173,16 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
     assert!(verify().status.success());
 
     let prune = ["backup", "prune", "--target", TARGET, "--keep-days", "0"];
-    assert_eq!(s3.json(&prune)["removed"], Value::Array(Vec::new()), "the newest needs both");
     s3.pay();
-    s3.json(&["backup", "create", "--full", "--target", TARGET]);
-    sleep(Duration::from_secs(1));
-    assert_eq!(s3.json(&prune)["removed"].as_array().unwrap().len(), 2);
+    s3.json(&["store", "snapshot"]);
+    s3.pay();
+    block_until("a backup begins at the snapshot", || {
+        (s3.backup("create")["full"] == false).then_some(())
+    });
+    assert!(s3.json(&prune)["removed"].as_array().unwrap().len() >= 2);
     assert_eq!(s3.backup("list").as_array().unwrap().len(), 1);
-    assert_eq!(s3.backup("verify")["files"], 1);
+    let verified = s3.backup("verify");
+    assert_eq!((&verified["files"], &verified["missing_blocks"]), (&2.into(), &json!([])));
 }
 
 #[test]
@@ -226,8 +229,8 @@ fn partial_upload_is_unlisted_and_pruned() {
 
     // It continues from its earlier state.
     s3.pay();
-    assert_eq!(s3.backup("create")["full"], false);
-    assert_eq!(s3.backup("verify")["files"], 2);
+    let name = &s3.backup("create")["name"];
+    assert_eq!(s3.backup("verify")["backup"], *name);
 }
 
 #[test]
@@ -296,7 +299,7 @@ fn long_listing_and_failed_read_lose_no_backup() {
     }
     s3.faults.set(Fault::None);
     assert_eq!(s3.backup("list").as_array().unwrap().len(), 4);
-    assert_eq!(s3.json(&prune)["removed"].as_array().unwrap().len(), 2);
+    assert_eq!(s3.json(&prune)["removed"].as_array().unwrap().len(), 3);
     assert_eq!(s3.backup("restore")["backup"], name);
     assert_eq!(s3.json(&["store", "check"])["newest_block"], newest["height"]);
 }

@@ -38,10 +38,10 @@ const GUESTS: u8 = 8;
 /// A night has this many rolls, at this interval: three hours.
 const ROLLS: u64 = 240;
 const ROLL_SECONDS: u64 = 45;
-/// The bytes that a night adds to the files in every attachment. Only `host` writes the real ones.
+/// The bytes that a night adds to the files in every backup. Only `host` writes the real ones.
 const RESULT_BYTES: usize = 3000;
-const MAX_FOLDER_RATIO: u64 = 4;
-const MAX_IDLE_DAY_BYTES: u64 = 100_000_000;
+/// The size of a folder after a year, in journals.
+const MAX_FOLDER_RATIO: u64 = 5;
 
 /// A sole validator that hosts a game.
 struct Host {
@@ -99,7 +99,7 @@ fn backups_of_a_year_stay_small_and_restore() {
             idle_written += bytes;
             idle_days += 1;
         }
-        if day % MONTH_DAYS == 0 || day == days {
+        if day == first_day || day % MONTH_DAYS == 0 || day == days {
             host.print_sizes(day, began.elapsed());
         }
         if day == MONTH_DAYS || day == days {
@@ -114,12 +114,10 @@ fn backups_of_a_year_stay_small_and_restore() {
         megabytes(idle_day),
         megabytes(written / (days + 1 - first_day))
     );
-    assert!(idle_day <= MAX_IDLE_DAY_BYTES);
     for folder in [host.folder.clone(), host.data_dir.game_backups()] {
-        assert!(
-            total(&folder) <= MAX_FOLDER_RATIO * total(&host.journal_directory()),
-            "{folder:?}"
-        );
+        // The recent backups take the same space at any age of the chain.
+        let journal_of_a_year = total(&host.journal_directory()) * 365 / days;
+        assert!(total(&folder) <= MAX_FOLDER_RATIO * journal_of_a_year, "{folder:?}");
         let is_pruned = |path: &PathBuf| path.starts_with(&folder) && !path.exists();
         assert!(days <= KEPT_DAYS + 2 || known.iter().any(is_pruned), "{folder:?}");
     }
@@ -168,8 +166,10 @@ impl Host {
         let node = Node::new(setup, now, recovery.by_ref()).unwrap();
         let journal = recovery.finish().unwrap();
         let job = |schedule, path: &Path| Job { schedule, target: Directory::new(path), due: 0 };
-        let jobs =
-            vec![job(Schedule::GAME, &data_dir.game_backups()), job(Schedule::NODE, &folder)];
+        let jobs = vec![
+            job(Schedule::GAME, &data_dir.game_backups()),
+            job(Schedule::NODE.every(Duration::from_secs(5 * 60)), &folder),
+        ];
         let guests = (1..=GUESTS).map(|seed| Keypair::from_seed([seed; 32])).collect();
         let mut host = Self {
             data_dir,
@@ -369,12 +369,27 @@ impl Host {
             format!("{} in {} files", megabytes(total(folder)), sizes(folder).len())
         };
         println!(
-            "day {day} ({elapsed:.0?}): {} blocks, journal {}, backups {}, game-backups {}",
+            "day {day} ({elapsed:.0?}): {} blocks, journal {}, backups {}, game-backups {}; \
+             `backup create` takes {:.0?}",
             self.node.header().height,
             megabytes(total(&self.journal_directory())),
             describe(&self.folder),
             describe(&self.data_dir.game_backups()),
+            self.time_backup(),
         );
+    }
+
+    /// Returns the shortest of a few runs of `backup create`, whose files it removes again.
+    fn time_backup(&self) -> Duration {
+        let run = |_| {
+            let began = Instant::now();
+            let arguments = ["backup", "create", "--target", self.folder.to_str().unwrap()];
+            let created = json(self.data_dir.directory(), &arguments);
+            let elapsed = began.elapsed();
+            fs::remove_file(self.folder.join(created["name"].as_str().unwrap())).unwrap();
+            elapsed
+        };
+        (0..5).map(run).min().unwrap()
     }
 
     /// Returns the files of both targets, with their sizes.

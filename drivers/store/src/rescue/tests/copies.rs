@@ -176,7 +176,7 @@ fn killed_restore_leaves_no_settings_that_outlast_later_backups() {
 fn import_keeps_this_computers_target_and_takes_the_other_choices() {
     let game = Game::at_height(3);
     game.put(&CHANGING, "moved");
-    game.put(&["game-backups.other"], "/there");
+    game.put(&["game-backups.other", "identity"], "/there");
     let Machine { data_dir, genesis, keypair, .. } = &game.machine;
     let leaving = Staging::new(data_dir).unwrap();
     let home = scratch();

@@ -184,8 +184,8 @@ impl Game {
     /// Prunes with the key, and returns the backups that are gone.
     fn prune(&self, retention: Retention) -> Vec<Backup> {
         let (mut catalog, keypair) = (self.catalog(), Some(&self.machine.keypair));
-        catalog.adopt_damaged();
-        catalog.prune(&catalog.plan_pruning(retention, keypair), keypair).unwrap();
+        catalog.adopt_unreadable();
+        catalog.prune(&catalog.plan_pruning(retention, keypair).unwrap(), keypair).unwrap();
         let remaining = self.target.list_names().unwrap();
         catalog.backups.into_iter().filter(|backup| !remaining.contains(&backup.name)).collect()
     }

@@ -282,7 +282,7 @@ impl Model {
                 let keypair = has_key.then_some(&model.machines[node].keypair);
                 let catalog = model.catalog(node);
                 model.unless_full(
-                    catalog.prune(&catalog.plan_pruning(days(count), keypair), keypair),
+                    catalog.prune(&catalog.plan_pruning(days(count), keypair).unwrap(), keypair),
                 );
             }),
             Step::Verify => self.verify(node),

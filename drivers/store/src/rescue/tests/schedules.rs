@@ -203,7 +203,10 @@ fn prune_keeps_the_blocks_of_a_damaged_history_file() {
     game.play_to(INTERVAL + 1);
     let last = game.back_up();
     flip(&game.path(&game.catalog().history[0]), 300);
-    assert!(game.catalog().plan_pruning(days(0), None).removed.is_empty(), "without the key");
+    assert!(
+        game.catalog().plan_pruning(days(0), None).unwrap().removed.is_empty(),
+        "without the key"
+    );
     game.prune(days(0));
     assert_eq!(game.missing(&last), [[INTERVAL, INTERVAL]]);
 }
@@ -245,9 +248,10 @@ fn backups_of_a_pruned_journal_stay_bounded() {
         game.machine.keep = Some(keep);
         let last =
             game.live(&mut Schedule::GAME.keeping(Some(keep)), 3 * FILE_BLOCKS).pop().unwrap();
-        let [[1, end]] = game.missing(&last)[..] else { panic!("{:?}", game.history_spans()) };
-        let held = last.newest.0 - end;
-        assert!((keep..=keep + FILE_BLOCKS + INTERVAL).contains(&held), "{held} of {keep}");
+        let [_, end] = game.missing(&last).pop().unwrap();
+        let oldest = game.catalog().files().map(|file| file.after.0).min().unwrap();
+        let is_bounded = oldest + keep + FILE_BLOCKS + INTERVAL >= last.newest.0;
+        assert!(end + keep <= last.newest.0 + 1 && is_bounded, "{oldest} {end} {last:?}");
     }
 }
 
@@ -261,7 +265,7 @@ impl Target for Small<'_> {
     }
 
     fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError> {
-        self.0.list().inspect(|all| drop(self.2.fetch_add(all.len(), Ordering::Relaxed)))
+        self.0.list().inspect(|all| _ = self.2.fetch_add(all.len(), Ordering::Relaxed))
     }
 
     fn list_names(&self) -> Result<Vec<String>, BackupError> {

@@ -189,7 +189,7 @@ impl Model {
             }
             Step::Prune(count) => {
                 let catalog = self.catalog(&target);
-                let plan = catalog.plan_pruning(days(count), Some(keypair));
+                let plan = catalog.plan_pruning(days(count), Some(keypair)).unwrap();
                 catalog.prune(&plan, Some(keypair)).unwrap();
             }
             Step::Check => self.check(),

@@ -233,12 +233,13 @@ fn moved_game_returns_to_a_directory_that_has_lost_its_identity() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn advice_ends_if_only_a_mistaken_game_has_a_usable_backup() {
-    // In the header, the genesis and the blocks of the only backup.
+    // In the header, the genesis and the blocks of the only backup and its history.
     let flips = [20, 108, 2000].map(|offset| (offset, DamageKind::Flip));
     for (offset, kind) in flips.into_iter().chain([(0, DamageKind::Delete)]) {
         for opening in [Opening::KeyAndOldHost, Opening::Habit] {
-            let damage = Damage { file: 1, offset, kind };
-            let events = vec![Event::Delete(""), Event::DamageBackup { is_local: false, damage }];
+            let damage = |file| Damage { file, offset, kind };
+            let both = [1, 0].map(|it| Event::DamageBackup { is_local: false, damage: damage(it) });
+            let events = [&[Event::Delete("")], &both[..]].concat();
             let night = Night { opening, hosts: true, names_backup: true, ..Night::default() };
             let sequence = Sequence { is_private: false, weeks: vec![(events, night)] };
             assert!(sequence.assert_passes().contains("lost for good"));

@@ -57,8 +57,8 @@ pub(super) fn prune(
     let mut view = PrunedView::default();
     for origin in origins {
         let mut catalog = Catalog::open(target, origin, unix_seconds())?;
-        catalog.adopt_damaged();
-        let plan = catalog.plan_pruning(retention, keypair);
+        catalog.adopt_unreadable();
+        let plan = catalog.plan_pruning(retention, keypair)?;
         if !dry_run {
             catalog.prune(&plan, keypair)?;
         }
