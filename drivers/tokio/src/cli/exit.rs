@@ -141,7 +141,7 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
     if let Some(error) = error.downcast_ref::<Unusable>() {
         return Some(match error {
             Unusable::Backup(error) => exit::backup(error),
-            Unusable::Undecided(_) => exit::USAGE,
+            Unusable::Undecided(_) => USAGE,
             Unusable::Refused { .. } => UNSAFE,
         });
     }
