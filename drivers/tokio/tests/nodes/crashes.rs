@@ -22,6 +22,7 @@ use crate::cluster::{free_place, until};
 use crate::night::Terminal;
 use crate::process::send_sigterm;
 use crate::sampling;
+use crate::support::back_up_without_files;
 use crate::wait::in_time;
 
 /// Part of the line with the group link.
@@ -427,9 +428,8 @@ async fn files_of_every_row_are_whole_and_durable() {
     for name in ["key-copies", "via", "via-roots", "link-address", "night-records"] {
         fs::write(computer.root.join("host").join(name), "\n").unwrap();
     }
-    for entry in fs::read_dir(&bare).unwrap() {
-        drop(fs::remove_file(entry.unwrap().path().with_extension("files")));
-    }
+    fs::remove_dir_all(&bare).unwrap();
+    back_up_without_files(&computer.root.join("host"), &bare);
     fs::create_dir(computer.path("restored")).unwrap();
     fs::copy(computer.path("host/identity"), computer.path("restored/identity")).unwrap();
     fs::write(computer.path(&format!("guest/journal/{:020}.journal", 0)), "damage").unwrap();

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cli::blocking::{command, json, run};
 use crate::cli::{BITCRAPS, text};
@@ -212,7 +212,10 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     let target = target.to_str().unwrap();
     let node = start(&data_dir, None, None);
     let to = json(&data_dir, &["status"])["address"].as_str().unwrap().to_owned();
-    for _ in 0..2 {
+    for has_snapshot in [false, true] {
+        if has_snapshot {
+            json(&data_dir, &["store", "snapshot"]);
+        }
         for _ in 0..5 {
             assert!(run(&data_dir, &["transfer", &to, "1"]).status.success());
         }
@@ -224,17 +227,34 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     let listed = json(&data_dir, &["backup", "list", "--target", target]);
     assert_eq!(listed.as_array().unwrap().len(), 2);
     assert_eq!((&listed[0]["full"], &listed[1]["full"]), (&true.into(), &false.into()));
-    assert_eq!(listed[0]["height"], listed[1]["after"]);
 
-    // The highest backup does not need this file.
-    let first = Path::new(target).join(listed[0]["name"].as_str().unwrap());
-    let damaged = || json(&data_dir, &["backup", "verify", "--target", target])["damaged"].clone();
-    assert_eq!(damaged(), serde_json::json!([]));
-    let files = first.with_extension("files");
-    let intact = std::fs::read(&files).unwrap();
-    std::fs::write(&files, &intact[..intact.len() - 1]).unwrap();
-    assert_eq!(damaged(), serde_json::json!([listed[0]["attachment"]["name"]]));
-    std::fs::write(&files, intact).unwrap();
+    // The newest backup needs neither of the other files, but their damage fails a verification.
+    let check = |verb| {
+        let output = run(&data_dir, &["--json", "backup", verb, "--target", target]);
+        (output.status.code().unwrap(), serde_json::from_slice::<Value>(&output.stdout).unwrap())
+    };
+    let (code, verified) = check("verify");
+    assert_eq!((code, &verified["damaged"], &verified["files"]), (0, &json!([]), &json!(2)));
+    let mut paths = std::fs::read_dir(target).unwrap().map(|entry| entry.unwrap().path());
+    let history = paths.find(|path| path.extension().unwrap() == "history").unwrap();
+    for path in [Path::new(target).join(listed[0]["name"].as_str().unwrap()), history.clone()] {
+        let intact = std::fs::read(&path).unwrap();
+        std::fs::write(&path, &intact[..intact.len() - 1]).unwrap();
+        let (code, verified) = check("verify");
+        let name = path.file_name().unwrap().to_str();
+        assert_eq!((code, &verified["damaged"]), (1, &json!([name])));
+        let (code, listed) = check("list");
+        assert_eq!(
+            (code == 0, listed[0]["restorable"] == true),
+            (path == history, path == history)
+        );
+        std::fs::write(&path, intact).unwrap();
+    }
+    std::fs::remove_file(history).unwrap();
+    let gap = json!([[listed[0]["height"].as_u64().unwrap() + 1, listed[1]["after"]]]);
+    let (code, verified) = check("verify");
+    assert_eq!((code, &verified["missing_blocks"]), (0, &gap));
+    assert_eq!(check("list").1[1]["missing_blocks"], gap);
 
     let new = directory.path().join("new");
     let mut import = command(&new, &["key", "import"]);
@@ -255,7 +275,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     let again = run(&new, &["backup", "restore", "--target", target]);
     assert_eq!(again.status.code(), Some(2), "{}", text(&again.stderr));
 
-    let name = listed[0]["name"].as_str().unwrap();
+    let name = listed[1]["name"].as_str().unwrap();
     let file = Path::new(target).join(name);
     let mut bytes = std::fs::read(&file).unwrap();
     let middle = bytes.len() / 2;

@@ -13,6 +13,7 @@ use crate::cluster::{free_place, until};
 use crate::docs;
 use crate::night::Terminal;
 use crate::process::send_sigterm;
+use crate::support::back_up_without_files;
 
 const ADVICE: &str = "add it to drivers/store/src/data_dir/layout.rs";
 
@@ -23,14 +24,14 @@ fn manual_has_the_table() {
     for row in TABLE {
         let [saved, winner] = match row.saved {
             Saved::No => ["no", ""],
-            Saved::Chain => ["`.backup`", "longest chain"],
-            Saved::Attached(Rule::HighestKey) => ["`.files`", "newest key"],
-            Saved::Attached(Rule::Union) => ["`.files`", "merged"],
-            Saved::Attached(Rule::UnionIfNewer | Rule::Joined) => ["`.files`", "merged if behind"],
-            Saved::Attached(Rule::Newer) => ["`.files`", "newer"],
-            Saved::Attached(Rule::Optional) => ["`.files`", "newer, optional"],
-            Saved::Attached(Rule::WithBlocks) => ["`.files`", "with the blocks"],
-            Saved::Attached(Rule::Own) => ["`.files`", "own"],
+            Saved::Chain => ["yes", "longest chain"],
+            Saved::Attached(Rule::HighestKey) => ["yes", "newest key"],
+            Saved::Attached(Rule::Union) => ["yes", "merged"],
+            Saved::Attached(Rule::UnionIfNewer | Rule::Joined) => ["yes", "merged if behind"],
+            Saved::Attached(Rule::Newer) => ["yes", "newer"],
+            Saved::Attached(Rule::Optional) => ["yes", "newer, optional"],
+            Saved::Attached(Rule::WithBlocks) => ["yes", "with the blocks"],
+            Saved::Attached(Rule::Own) => ["yes", "own"],
         };
         let cells = [word(row.is_secret), saved, word(row.is_exported()), winner];
         expected.extend(row.names.iter().map(|name| (*name, cells)));
@@ -150,22 +151,19 @@ async fn files_of_real_nodes_are_listed_restored_and_moved() {
     };
     assert_eq!(listed(&host), files);
     assert_eq!(listed(&at("guest"))["state"], "encrypted");
-    fs::remove_file(at("disk").join(files["name"].as_str().unwrap())).unwrap();
-    assert_eq!(listed(&host)["state"], "missing");
-    assert!(answer(&host, &verify).contains("its .files is missing"));
 
     let file = at("plain.game").display().to_string();
     answer(&host, &["game", "export", &file]);
     answer(&at("second"), &["game", "import", &file]);
     assert_eq!(attached(&at("second")), attached(&host));
     assert!(at("second/remove-dealers").exists() && at("second/game-backups.other").exists());
-    assert!(entries(&file).contains(&"network-keys".into()), "release 0.5.0 needs it");
+    assert!(at("second/history.redb").exists());
 
     let file = at("sealed.game").display().to_string();
     fs::write(at("second/idempotency-keys"), "a ticket").unwrap();
     with_passphrase(&at("second"), &["key", "seal"]);
     with_passphrase(&at("second"), &["game", "export", &file]);
-    assert_eq!(entries(&file), ["bitcraps-game-2", "identity", "genesis", "history.redb"]);
+    assert_eq!(entries(&file), ["bitcraps-game-3", "identity"]);
     with_passphrase(&at("third"), &["game", "import", &file]);
     assert_eq!(attached(&at("third")), attached(&at("second")));
     assert_eq!(fs::read(at("third/idempotency-keys")).unwrap(), b"a ticket");
@@ -193,9 +191,7 @@ async fn closed_night_returns_with_files_that_turn_up_after_a_start() {
     assert!(host.process.wait().await.unwrap().success());
 
     let [whole, bare] = ["old/game-backups", "bare"].map(|name| at(name).display().to_string());
-    let made = json(&at("old"), &["backup", "create", "--target", &bare]);
-    fs::remove_file(at("bare").join(made["name"].as_str().unwrap()).with_extension("files"))
-        .unwrap();
+    back_up_without_files(&at("old"), &bare);
     fs::create_dir(at("new")).unwrap();
     fs::copy(at("old/identity"), at("new/identity")).unwrap();
     let is_in_doubt = |flag: &str, value: &str| {
@@ -231,11 +227,10 @@ async fn files_that_turn_up_replace_the_options_only_before_a_start() {
         host.types("quit").await;
         assert!(host.process.wait().await.unwrap().success());
     };
-    let back_up = || json(&at("old"), &["backup", "create", "--target", &part])["name"].clone();
     host("old", "100").await;
-    back_up();
+    answer(&at("old"), &["backup", "create", "--target", &part]);
     host("old", "5000").await;
-    fs::remove_file(at("part").join(back_up().as_str().unwrap()).with_extension("files")).unwrap();
+    back_up_without_files(&at("old"), &part);
 
     for (name, expected) in [("patient", "--buy-in=5000"), ("hasty", "--buy-in=100")] {
         fs::create_dir(at(name)).unwrap();

@@ -16,6 +16,7 @@ use crate::cli::{BITCRAPS, json, text};
 use crate::cluster::{free_place, until};
 use crate::night::Terminal;
 use crate::rescue::{play_night, quit, standings};
+use crate::support::back_up_without_files;
 
 /// A host with a shell, who knows only the recovery phrase and the second disk's path.
 struct Desk {
@@ -319,7 +320,8 @@ async fn forgotten_passphrase_and_files_and_a_failed_move_each_have_a_step() {
     fs::write(desk.data_dir().join("game-backups.other"), "/x\nContinue with: forged").unwrap();
     assert!(!desk.types("bitcraps status", 3).await.contains("forged"));
 
-    desk.types("/bin/mkdir copy && /bin/cp usb/*.backup copy", 0).await;
+    let copy = Path::new(&desk.disk).with_file_name("copy");
+    back_up_without_files(&desk.data_dir(), copy.to_str().unwrap());
     for (computer, remedy, target) in
         [("files", "To get its keys", "/usb"), ("link", "Or use", "/copy")]
     {

@@ -318,10 +318,11 @@ fn renamed_backups_are_listed_with_their_dates_and_restored() {
         fs::rename(target.join(made["name"].as_str().unwrap()), target.join(name)).unwrap();
         made["name"] = name.into();
         if name.ends_with(".backup") {
-            let mut listed = json_of(&mut backup(&["list"]));
-            let attachment = listed[0].as_object_mut().unwrap().remove("attachment").unwrap();
-            assert_eq!(attachment["state"], "missing", "it was not renamed");
-            assert_eq!(listed, Value::from(vec![made.clone()]));
+            let listed = json_of(&mut backup(&["list"]));
+            assert_eq!(listed[0]["attachment"]["state"], "intact");
+            for (key, value) in made.as_object().unwrap() {
+                assert_eq!(listed[0][key], *value);
+            }
             assert_eq!(json_of(&mut backup(&["verify"]))["height"], made["height"]);
         }
         assert_eq!(json_of(&mut backup(&["restore", "--replace", name]))["height"], made["height"]);

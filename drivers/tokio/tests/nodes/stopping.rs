@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use bitcraps_host::backup::{Directory, Target as _};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
@@ -24,6 +25,10 @@ fn signal(host: &Terminal, signal: Signal) {
     kill_process(id, signal).unwrap();
 }
 
+fn backups(target: &str) -> Vec<String> {
+    Directory::new(Path::new(target)).list_names().unwrap()
+}
+
 /// Returns a host that is stopping and waits for `target`, and the pipe whose opening blocks it.
 async fn stop_while_hanging(
     directory: &Path,
@@ -33,7 +38,9 @@ async fn stop_while_hanging(
     fs::create_dir(target).unwrap();
     let host = start(directory, target);
     host.prints(" sleep").await;
-    let pipe = Path::new(target).join("1-00000000-0-0.backup");
+    // A stop reads no earlier backup, unless that seems to have more blocks.
+    let first = until("the first backup", async || backups(target).pop()).await;
+    let pipe = Path::new(target).join(format!("{}-999.backup", first.rsplit_once('-').unwrap().0));
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     host.runs(&["name", "hanna"]).await;
     signal(&host, request);

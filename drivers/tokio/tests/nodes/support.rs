@@ -104,3 +104,18 @@ pub(crate) fn resident_kilobytes(process: u32) -> u64 {
     let ps = Command::new("ps").args(["-o", "rss=", "-p", &process.to_string()]).output().unwrap();
     String::from_utf8_lossy(&ps.stdout).trim().parse().unwrap()
 }
+
+/// Backs up the stopped node in `home` while its network keys cannot be read. Like an old backup whose
+/// `.files` is lost, the result has only the blocks.
+pub(crate) fn back_up_without_files(home: &Path, target: &str) {
+    let (keys, aside) = (home.join("network-keys"), home.join("network-keys.unfinished"));
+    let is_private = std::fs::rename(&keys, &aside).is_ok();
+    std::fs::create_dir(&keys).unwrap();
+    let failed = run(home, &["backup", "create", "--target", target]);
+    let said = String::from_utf8_lossy(&failed.stderr);
+    assert!(!failed.status.success() && said.contains("backed up only what can be read"), "{said}");
+    std::fs::remove_dir(&keys).unwrap();
+    if is_private {
+        std::fs::rename(aside, keys).unwrap();
+    }
+}

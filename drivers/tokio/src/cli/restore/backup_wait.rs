@@ -7,7 +7,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use bitcraps_host::backup::{Directory, Target as _, location};
+use bitcraps_host::backup::{self, Directory, location};
 use bitcraps_tokio::backup::{Backups, FINAL_TIMEOUT};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
@@ -56,7 +56,7 @@ pub(crate) fn reach(place: &str) {
     if !place.contains("://") {
         let _is_running = name_if_slow("listing", place.to_owned());
         // The command that follows reports any error.
-        let _ = Directory::new(Path::new(place)).list_names();
+        let _ = backup::list(&Directory::new(Path::new(place)));
     }
 }
 
