@@ -42,8 +42,17 @@ impl Catalog<'_> {
     /// Returns the one of `backups`, oldest first, that was played last.
     pub(crate) fn best<'b>(&self, backups: &'b [Backup], keypair: &Keypair) -> Option<&'b Backup> {
         let mut best = self.latest_of(backups)?;
+        // A later backup that cannot be used still shows where the game has gone.
+        let later = self.latest().filter(|latest| latest.newest > best.newest);
+        let is_left = |backup: &Backup| {
+            later.is_some_and(|later| {
+                backup.newest < later.newest && backup.branch() != later.branch()
+                    || self.forks(later, backup, keypair)
+            })
+        };
         for backup in backups.iter().rev() {
-            if backup.newest > best.newest && !self.forks(best, backup, keypair) {
+            if backup.newest > best.newest && !self.forks(best, backup, keypair) && !is_left(backup)
+            {
                 best = backup;
             }
         }

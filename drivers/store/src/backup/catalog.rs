@@ -7,7 +7,7 @@ use std::path::Path;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
-use super::attachment::Attachment;
+use super::attachment::{Attachment, NETWORK_KEYS};
 use super::branches::BlockCache;
 use super::name::{Tag, Tags};
 use super::read::OTHER_BRANCH;
@@ -27,8 +27,10 @@ pub struct Catalog<'a> {
     pub backups: Vec<Backup>,
     /// The history files.
     pub history: Vec<Backup>,
-    /// The files that cannot be read, unless their names show that they are another node's.
+    /// The files that cannot be read, and whose names do not show their node.
     pub unreadable: Vec<BackupError>,
+    /// The errors of those backups and history files that are known only by their names.
+    faulty: Vec<BackupError>,
     pub(crate) target: &'a dyn Target,
     pub(super) origin: Origin,
     /// The current time, in Unix seconds.
@@ -96,21 +98,16 @@ impl<'a> Catalog<'a> {
         backups.retain(|backup| backup.origin == origin);
         history.retain(|file| file.origin == origin);
         let owner = Tag::of_origin(origin);
-        unreadable.retain(|error| {
-            let tags = error.file().and_then(Tags::of);
-            tags.is_none_or(|tags| tags.stamp.is_none() || tags.owner == owner)
-        });
+        let own_file = |error: &BackupError| {
+            Backup::of_name(Path::new(error.file()?).file_name()?.to_str()?, origin, owner)
+        };
+        let faulty: Vec<_> = unreadable.extract_if(.., |error| own_file(error).is_some()).collect();
+        unreadable
+            .retain(|error| error.file().and_then(Tags::of).is_none_or(|it| it.stamp.is_none()));
+        let files = backups.into_iter().chain(history).chain(faulty.iter().filter_map(own_file));
+        let Listing { backups, history, .. } = files.map(Ok).collect();
         let (damaged, blocks) = Default::default();
-        Self { backups, history, unreadable, target, origin, now, damaged, blocks }
-    }
-
-    /// Lists the node's files whose headers are damaged or unreadable like the others, for pruning.
-    pub fn adopt_unreadable(&mut self) {
-        let owner = Tag::of_origin(self.origin);
-        let names = self.unreadable.iter().filter_map(|error| Path::new(error.file()?).file_name());
-        let own = names.filter_map(|name| Backup::of_name(name.to_str()?, self.origin, owner));
-        let listing: Listing = own.chain(self.files().cloned()).map(Ok).collect();
-        (self.backups, self.history) = (listing.backups, listing.history);
+        Self { backups, history, unreadable, faulty, target, origin, now, damaged, blocks }
     }
 
     /// Returns the history files and the backups.
@@ -133,12 +130,18 @@ impl<'a> Catalog<'a> {
         backups.iter().rfind(is_credible).or(backups.last())
     }
 
+    /// Returns whether the latest backup with files has a private network's keys.
+    pub fn is_private(&self, keypair: &Keypair) -> bool {
+        let read = |backup| Attachment::read(self.target, backup, keypair).ok().flatten();
+        self.backups.iter().rev().find_map(read).is_some_and(|it| it.get(NETWORK_KEYS).is_some())
+    }
+
     /// Describes a file that needs the operator's attention, if there is one. It reads the latest
     /// backup.
     pub fn problem(&self) -> Option<String> {
         // A renamed file, such as a copy that a sync tool has made, does no harm.
         let is_original = |error: &&BackupError| error.file().is_some_and(name::is_original);
-        if let Some(error) = self.unreadable.iter().find(is_original) {
+        if let Some(error) = self.faulty.iter().chain(&self.unreadable).find(is_original) {
             return Some(format!("{error}; check the disk, and move the file out of the target"));
         }
         let latest = self.latest().filter(|latest| latest.stands_alone())?;
@@ -215,11 +218,8 @@ impl<'a> Catalog<'a> {
         // An intact backup from after the damaged one shows that the node has moved on.
         let recency = chosen.as_ref().filter(|it| it.newest > Height(0)).map(Backup::recency);
         let height = chosen.as_ref().map(|backup| backup.newest);
-        let unreadable = self.unreadable.into_iter().map(|error| {
-            let stamp = error.file().and_then(Tags::of).and_then(|tags| tags.stamp);
-            let is_later = stamp.zip(recency).is_none_or(|(stamp, own)| stamp.serial >= own.0);
-            (is_later && claimed_height(&error) > height, error.into())
-        });
+        let unreadable = self.unreadable.into_iter();
+        let unreadable = unreadable.map(|error| (claimed_height(&error) > height, error.into()));
         let failed = failed.into_iter().map(|(it, error)| (Some(it.recency()) >= recency, error));
         for (is_obstacle, error) in unreadable.chain(failed) {
             if is_obstacle && choice.obstacle.is_none() {
@@ -259,7 +259,7 @@ impl<'a> Catalog<'a> {
         let height = self.played_height(keypair);
         (created.newest < height).then(|| {
             format!(
-                "the journal ends at block {}, but an earlier backup continues it up to block \
+                "the newest backup ends at block {}, but an earlier one continues it up to block \
                  {height}. Unless the node is catching up, stop it; `bitcraps doctor` then shows the \
                  next step",
                 created.newest,

@@ -1,5 +1,6 @@
 //! Creates backups. Each is read from the journal alone, so no damage in the target can affect it.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::slice::from_ref;
 
@@ -9,11 +10,12 @@ use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
 
-use super::attachment::Attachment;
+use super::attachment::{Attachment, NETWORK_KEYS};
 use super::name::Stamp;
 use super::write::{Draft, Output, new_branch};
 use super::{Backup, BackupError, Catalog, EXTENSION, Records, Target, check};
 use crate::journal::{self, JournalError, Origin, Salvage, Scanner, Tip};
+use crate::rescue::highest_block;
 
 /// The node to back up, which may be running.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +23,7 @@ pub struct Subject<'a> {
     pub(super) data_dir: &'a Path,
     pub(super) genesis: &'a Genesis,
     pub(super) keypair: &'a Keypair,
+    is_private: bool,
 }
 
 /// The occasion of a backup.
@@ -54,7 +57,18 @@ pub(super) struct Durable {
 impl<'a> Subject<'a> {
     /// Returns the node in `data_dir`.
     pub const fn new(data_dir: &'a Path, genesis: &'a Genesis, keypair: &'a Keypair) -> Self {
-        Self { data_dir, genesis, keypair }
+        Self { data_dir, genesis, keypair, is_private: false }
+    }
+
+    /// Records whether its network is known to be private, so that its keys must not be missing.
+    #[must_use]
+    pub const fn private(self, is_private: bool) -> Self {
+        Self { is_private, ..self }
+    }
+
+    /// Returns the height of the newest block in its journal.
+    pub(super) fn height(&self) -> Result<Height, JournalError> {
+        highest_block(&journal::directory(self.data_dir), self.origin())
     }
 
     /// Returns its network and key.
@@ -92,13 +106,19 @@ impl<'a> Subject<'a> {
             None => None,
         };
         let stamp = Stamp {
-            serial: latest.map_or(0, Backup::serial).saturating_add(1),
-            branch: previous.map_or_else(new_branch, |previous| Ok(previous.branch()))?,
+            serial: catalog.files().map(Backup::serial).max().unwrap_or(0).saturating_add(1),
+            branch: journal.branch(catalog, previous)?,
             is_scheduled: kind == Kind::Scheduled,
             has_gaps: false,
         };
         // Read after the journal's end, so that it has the secret of every invitation up to there.
-        let (files, fault) = Attachment::collect(self.data_dir);
+        let (mut files, mut fault) = Attachment::collect(self.data_dir);
+        // They would restore a public network.
+        if files.take_if(|files| self.is_private && files.get(NETWORK_KEYS).is_none()).is_some() {
+            let cause =
+                io::Error::other("it is gone; stop the node, and run `bitcraps game restore`");
+            fault = Some(BackupError::at(&self.data_dir.join(NETWORK_KEYS), "read")(cause));
+        }
         let genesis = self.genesis.encode();
         let output = self.output(catalog, &genesis);
         let full = (kind == Kind::Full).then(|| journal.draft_all(output, files.as_ref()));
@@ -175,6 +195,17 @@ impl Durable {
     pub(super) fn has_last_block(&self, file: &Backup) -> Result<bool, JournalError> {
         let block = self.block(file.newest)?;
         Ok(block.zip(file.tags).is_some_and(|(block, tags)| tags.tip == block.hash.into()))
+    }
+
+    /// Returns the branch of a backup that follows `previous`, whose last block the journal has.
+    fn branch(&self, catalog: &Catalog<'_>, previous: Option<&Backup>) -> Result<u32, BackupError> {
+        let Some(previous) = previous else { return new_branch() };
+        // The later backups of that branch may be lost, and the game have returned to this one.
+        let history = catalog.history.iter().filter(|file| file.branch() == previous.branch());
+        match history.max_by_key(|file| file.newest).filter(|file| file.newest > previous.newest) {
+            Some(later) if !self.has_last_block(later)? => new_branch(),
+            Some(_) | None => Ok(previous.branch()),
+        }
     }
 
     fn copy(&self, output: Output<'_>, files: Option<&Attachment>) -> Result<Backup, BackupError> {

@@ -127,6 +127,9 @@ impl Archiver<'_, '_> {
                 return Ok(file.newest);
             }
         }
+        if self.journal.block(after.next())?.is_none() {
+            return Ok(after);
+        }
         let mut start = after;
         for file in chain(&self.catalog.history, self.last).iter().rev().skip(1) {
             let is_short = file.newest.0 - file.after.0 < FILE_BLOCKS;

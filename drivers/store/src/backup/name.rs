@@ -115,7 +115,8 @@ pub(super) fn checksum() -> Hasher {
 /// Returns whether `name` has the form above.
 pub(super) fn is_original(name: &str) -> bool {
     let is_hexadecimal = |field: &&str| field.bytes().all(|byte| byte.is_ascii_hexdigit());
-    fields(name).is_some_and(|fields| fields.iter().all(is_hexadecimal))
+    let name = name.rsplit(['/', '\\']).next().unwrap_or(name);
+    name.matches('-').count() == 3 && fields(name).is_some_and(|it| it.iter().all(is_hexadecimal))
 }
 
 /// Parses the height of the newest block from a backup's name or path.

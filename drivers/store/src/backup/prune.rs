@@ -91,17 +91,19 @@ impl Catalog<'_> {
         Ok(plan)
     }
 
-    /// Carries out `plan`, which was made with `keypair`.
+    /// Carries out `plan`, which was made with `keypair`. It goes on after an error, and returns the
+    /// first one.
     pub fn prune(&self, plan: &Pruning, keypair: Option<&Keypair>) -> Result<(), BackupError> {
-        plan.removed.iter().try_for_each(|file| self.target.remove(&file.name))?;
-        for (backup, keypair) in plan.converted.iter().zip(keypair.into_iter().cycle()) {
+        let convert = |(backup, keypair): (&Backup, _)| {
             // The blocks of an abandoned branch must not pass for the history of another.
             let is_known = backup.stands_alone() || plan.main_chain.contains(&backup.name);
             let branch = if is_known { backup.branch() } else { new_branch()? };
             self.convert(backup, Stamp { branch, ..backup.stamp().unwrap_or_default() }, keypair)?;
-            self.target.remove(&backup.name)?;
-        }
-        Ok(())
+            self.target.remove(&backup.name)
+        };
+        let removed = plan.removed.iter().map(|file| self.target.remove(&file.name));
+        let converted = plan.converted.iter().zip(keypair.into_iter().cycle()).map(convert);
+        removed.chain(converted).fold(Ok(()), Result::and)
     }
 
     /// Returns the best backup that is intact, stands alone and has its files.
@@ -130,11 +132,13 @@ impl Catalog<'_> {
 
     /// Returns the backups that are past `seconds` or thinned out, except for the `best` and the latest.
     fn expired(&self, seconds: u64, best: &Backup) -> Vec<Backup> {
-        let (mut later, mut age) = (self.now, 0_u64);
+        let (mut later, mut age) = (self.now, 0_i128);
+        let (seconds, longest) = (i128::from(seconds), i128::from(seconds / 4));
         let mut expired = Vec::new();
         let mut has_earlier_release = false;
         for (index, backup) in self.backups.iter().rev().enumerate() {
-            age = age.saturating_add(later.saturating_sub(backup.created).min(seconds / 4));
+            // A clock that jumps back and forth adds nothing.
+            age += (i128::from(later) - i128::from(backup.created)).clamp(-longest, longest);
             let is_thinned = index >= DENSE_BACKUPS
                 && backup.stamp().is_some_and(|stamp| stamp.is_scheduled)
                 && backup.created / HOUR == later / HOUR;

@@ -18,6 +18,9 @@ pub const UNFINISHED_HOURS: u64 = 24;
 const HISTORY_PER_RUN: usize = 2;
 /// The pause before the next run, while history is left to write.
 const HISTORY_PAUSE: Duration = Duration::from_secs(1);
+/// The seconds for which a node that starts below an earlier backup is watched for its first block.
+const FIRST_BLOCK_SECONDS: u64 = 60;
+const FIRST_BLOCK_PAUSE: Duration = Duration::from_secs(2);
 /// The number of backups after which pruning does not wait for the next day.
 const BACKUPS_PER_PRUNING: u32 = 300;
 
@@ -30,6 +33,8 @@ pub struct Schedule {
     pruned: Option<(u64, u32)>,
     /// Whether the next run makes a backup, however recent the last one is.
     is_due: bool,
+    /// The time and the height of its first backup.
+    first: Option<(u64, Height)>,
 }
 
 /// The result of one run.
@@ -52,7 +57,7 @@ impl Schedule {
 
     const fn new(every: Duration, days: u64) -> Self {
         let retention = Retention { seconds: days * DAY, blocks: None };
-        Self { every, retention, pruned: None, is_due: false }
+        Self { every, retention, pruned: None, is_due: false, first: None }
     }
 
     /// Sets the interval between backups.
@@ -86,8 +91,9 @@ impl Schedule {
     ) -> Result<(Height, Option<String>), BackupError> {
         let mut catalog = Catalog::of_names(target, subject.origin(), now)?;
         let Created { backup, fault } = subject.create(&mut catalog, Kind::Scheduled)?;
-        let (_, problem) = self.complete(subject, &mut catalog, &backup);
-        Ok((backup.newest, fault.map(|fault| fault.to_string()).or(problem)))
+        let (_, gap) = self.add_history(subject, &mut catalog, &backup);
+        let fault = fault.map(|fault| fault.to_string());
+        Ok((backup.newest, fault.or_else(|| catalog.shortfall(&backup, subject.keypair)).or(gap)))
     }
 
     /// Creates the backup that is due at `now`, in Unix seconds, and prunes old ones. Calls `latest`
@@ -107,6 +113,12 @@ impl Schedule {
         // It stays due after a failure.
         let is_whole = |last: &Backup| last.stands_alone() && check(target, last, None).is_ok();
         self.is_due = self.is_due || wait.is_zero() || !previous.as_ref().is_some_and(is_whole);
+        // After a return to an earlier state, only a new block shows that the game has left the old one.
+        if let Some(last) = previous.as_ref().filter(|last| self.is_at_start(last))
+            && catalog.shortfall(last, subject.keypair).is_some()
+        {
+            self.is_due |= subject.height()? > last.newest;
+        }
         let created = match previous {
             Some(backup) if !self.is_due => {
                 Ok(Created { backup, fault: subject.damage()?.map(Into::into) })
@@ -122,27 +134,35 @@ impl Schedule {
             self.pruned.iter_mut().for_each(|(_, count)| *count += 1);
             wait = self.every;
         }
-        let (has_more, problem) = self.complete(subject, &mut catalog, &backup);
+        let (started, _) = *self.first.get_or_insert((now, backup.newest));
+        let mut shortfall = catalog.shortfall(&backup, subject.keypair);
+        let is_early = self.is_at_start(&backup) && now.abs_diff(started) < FIRST_BLOCK_SECONDS;
+        if shortfall.take_if(|_| is_early).is_some() {
+            wait = wait.min(FIRST_BLOCK_PAUSE);
+        }
+        let (has_more, mut problem) = self.add_history(subject, &mut catalog, &backup);
         if has_more {
             wait = wait.min(HISTORY_PAUSE);
-        } else {
-            self.prune(subject, target, now)?;
+        } else if let Err(error) = self.prune(subject, target, now) {
+            problem = problem.or(Some(format!("old backups cannot be pruned: {error}")));
         }
-        Ok(Run { wait, problem: fault.map(|fault| fault.to_string()).or(problem) })
+        Ok(Run { wait, problem: fault.map(|fault| fault.to_string()).or(shortfall).or(problem) })
+    }
+
+    /// Returns whether `backup` has no block that its first backup lacks.
+    fn is_at_start(&self, backup: &Backup) -> bool {
+        self.first.is_some_and(|(_, height)| backup.newest == height)
     }
 
     /// Adds history for the backup `last`. Returns whether more is left to write, and any problem.
-    fn complete(
+    fn add_history(
         &self,
         subject: Subject<'_>,
         catalog: &mut Catalog<'_>,
         last: &Backup,
     ) -> (bool, Option<String>) {
         match subject.add_some_history(catalog, last, self.retention, HISTORY_PER_RUN) {
-            Ok(progress) => {
-                let problem = catalog.shortfall(last, subject.keypair);
-                (progress.budget == 0, problem.or_else(|| progress.problem()))
-            }
+            Ok(progress) => (progress.budget == 0, progress.problem()),
             Err(error) => (false, Some(format!("only the newest blocks are backed up: {error}"))),
         }
     }
@@ -159,10 +179,9 @@ impl Schedule {
         if self.pruned.is_some_and(is_recent) {
             return Ok(());
         }
-        let mut catalog = Catalog::open(target, subject.origin(), now)?;
-        catalog.adopt_unreadable();
-        let keypair = Some(subject.keypair);
-        catalog.prune(&catalog.plan_pruning(self.retention, keypair)?, keypair)?;
+        let (catalog, keypair) = (Catalog::open(target, subject.origin(), now)?, subject.keypair);
+        let plan = catalog.plan_pruning(self.retention, Some(keypair))?;
+        let pruned = catalog.prune(&plan, Some(keypair));
         for left in target.leftovers(now.saturating_sub(UNFINISHED_HOURS * HOUR))? {
             target.remove_leftover(&left)?;
         }
@@ -170,7 +189,6 @@ impl Schedule {
         if let Some(last) = catalog.latest().cloned() {
             subject.inspect_history(&mut catalog, &last, self.retention)?;
         }
-        self.pruned = Some((now, 0));
-        Ok(())
+        pruned.map(|()| self.pruned = Some((now, 0)))
     }
 }

@@ -27,6 +27,8 @@ pub(super) struct Merged {
 pub(super) struct Dating<'a> {
     /// The copy that matches the restored blocks.
     restored: Option<&'a Attachment>,
+    /// Whether that copy was made with them, so that a file that it lacks was removed on purpose.
+    is_whole: bool,
     age: Age,
     /// Whether anything shows the age of the directory's own files.
     is_dated: bool,
@@ -147,7 +149,12 @@ impl<'a> Dating<'a> {
         }
         let is_inherited = age == Age::Outdated || !is_dated && recorded.is_none();
         let stale = if is_inherited { restored.and_then(Stale::of) } else { recorded };
-        Self { restored, age, is_dated, blocks, files, stale, is_inherited }
+        let is_whole = facts.basis.as_ref().is_some_and(|basis| {
+            basis.files.as_ref().is_some_and(|(rank, copy)| {
+                *rank == basis.rank && is_certain(copy) && Stale::of(copy).is_none()
+            })
+        });
+        Self { restored, is_whole, age, is_dated, blocks, files, stale, is_inherited }
     }
 
     /// Returns the content for the file `name`, or `None` to leave it alone.
@@ -159,7 +166,11 @@ impl<'a> Dating<'a> {
         copies: &[&Attachment],
         late: Option<&[u8]>,
     ) -> Option<Vec<u8>> {
-        let mut all = copies.iter().filter_map(|copy| copy.get(name));
+        // The others may be of a branch that the game has left.
+        let is_settled =
+            self.is_whole && matches!(rule, Rule::UnionIfNewer | Rule::Newer | Rule::WithBlocks);
+        let others = if is_settled { self.restored.as_slice() } else { copies };
+        let mut all = others.iter().filter_map(|copy| copy.get(name));
         let best = self.restored.or(copies.first().copied()).and_then(|copy| copy.get(name));
         let chosen = match (rule, self.age) {
             (Rule::HighestKey, _) => {

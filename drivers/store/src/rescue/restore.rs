@@ -563,6 +563,11 @@ impl Run<'_> {
         let is_partial = self.request.source.is_some_and(|source| source.is_partial);
         let cause = match listing.unreadable.first() {
             Some(error) => &error.to_string(),
+            None if let Some(file) = listing.history.iter().rfind(|file| is_own(file)) => &format!(
+                "it has only history files, which lack the newest blocks and all secrets. Without a \
+                 backup, `bitcraps backup restore {}` returns the game up to block {}",
+                file.name, file.newest
+            ),
             None if is_partial => "it has too many folders to search; name one further down",
             None if listing.backups.is_empty() && found.is_empty() => {
                 "check the path, and that its disk is mounted"

@@ -68,7 +68,7 @@ type FinalResult = Result<(Height, Option<String>), String>;
 
 /// The backups to one target.
 #[derive(Clone)]
-pub(super) struct Job {
+struct Job {
     name: &'static str,
     source: Source,
     target: Arc<dyn Target>,
@@ -124,7 +124,7 @@ impl Backups {
         if jobs.iter().all(|other| other.name != job.name) {
             jobs.push(job.clone());
             let handle = self.handle.clone();
-            tasks.spawn(async move { job.run(Some(&handle)).await });
+            tasks.spawn(async move { job.run(&handle).await });
         }
     }
 
@@ -163,11 +163,11 @@ impl FinalBackup {
 }
 
 impl Job {
-    pub(super) fn configured(source: Source, target: Box<dyn Target>, every: Duration) -> Self {
+    fn configured(source: Source, target: Box<dyn Target>, every: Duration) -> Self {
         Self::new(CONFIGURED, source, target, Schedule::NODE.every(every))
     }
 
-    pub(super) fn game(source: Source) -> Self {
+    fn game(source: Source) -> Self {
         let target = Directory::new(&DataDir::new(&source.data_dir).game_backups());
         Self::new(GAME, source, Box::new(target), Schedule::GAME)
     }
@@ -177,15 +177,9 @@ impl Job {
         Self { name, source, target: target.into(), location: None, schedule }
     }
 
-    /// Runs the schedule forever. With a `node`, it follows its stage and reports to its health checks.
-    pub(super) async fn run(&self, node: Option<&Handle>) -> ! {
-        let Some(node) = node else {
-            loop {
-                sleep(self.run_once(None).await).await;
-            }
-        };
-        // The last run may have ended without its backup. This one also spares the stop from
-        // verifying the earlier ones.
+    /// Runs the schedule forever. It follows the stage of `node`, and reports to its health checks.
+    async fn run(&self, node: &Handle) -> ! {
+        // The last run may have ended without its backup.
         let mut reached = Stage::of(node).await;
         let mut current = None;
         loop {
@@ -195,22 +189,20 @@ impl Job {
                 let _ = timeout(JOURNAL_TIMEOUT, self.wait_for_block(height)).await;
                 self.schedule.lock().await.expedite();
             }
-            let wait = self.run_once(Some(node)).await;
+            let wait = self.run_once(node).await;
             reached = timeout(wait, Stage::after(node, current)).await.ok();
         }
     }
 
     /// Makes the backup that is due, if any. Returns the time until the next run.
-    async fn run_once(&self, node: Option<&Handle>) -> Duration {
+    async fn run_once(&self, node: &Handle) -> Duration {
         let Self { name, source, target, schedule, .. } = self.clone();
         if let Some(Concern { reason, next }) = self.absence().await {
-            if let Some(node) = node {
-                node.services().fails(name, reason, next);
-            }
+            node.services().fails(name, reason, next);
             return MIN_RETRY_DELAY;
         }
         let mut schedule = schedule.lock_owned().await;
-        let metrics = node.filter(|_| name == CONFIGURED).cloned();
+        let metrics = (name == CONFIGURED).then(|| node.clone());
         let work = move || {
             let latest =
                 |backup: &Backup| metrics.iter().for_each(|node| node.note_backup(backup.created));
@@ -227,11 +219,9 @@ impl Job {
                 (wait, Some((sentence(chain_of(&error)), FAILURE_HINT)))
             }
         };
-        match (node, failure) {
-            (Some(node), None) => node.services().works(name),
-            (Some(node), Some((error, next))) => node.services().fails(name, error, next),
-            (None, Some((error, next))) => tracing::error!(error, next, "backups need attention"),
-            (None, None) => {}
+        match failure {
+            None => node.services().works(name),
+            Some((error, next)) => node.services().fails(name, error, next),
         }
         wait
     }

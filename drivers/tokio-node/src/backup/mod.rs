@@ -33,11 +33,13 @@ pub struct Source {
     pub keypair: Keypair,
     /// The number of blocks that the node keeps, if it prunes its journal.
     pub kept_blocks: Option<u64>,
+    /// Whether the node's network is private.
+    pub is_private: bool,
 }
 
 impl Source {
     fn subject(&self) -> Subject<'_> {
-        Subject::new(&self.data_dir, &self.genesis, &self.keypair)
+        Subject::new(&self.data_dir, &self.genesis, &self.keypair).private(self.is_private)
     }
 }
 

@@ -206,9 +206,13 @@ impl Running {
         } = launched;
         let node = NodeThread::watch(host);
         let target_watch = watch_target(config, &handle).await;
-        let kept_blocks = config.history.value.blocks();
-        let source =
-            Source { data_dir: data_dir.directory().to_owned(), genesis, keypair, kept_blocks };
+        let source = Source {
+            data_dir: data_dir.directory().to_owned(),
+            genesis,
+            keypair,
+            kept_blocks: config.history.value.blocks(),
+            is_private: handle.status().private.is_some(),
+        };
         let backups = Backups::start(&handle, source, config);
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {

@@ -27,7 +27,7 @@ use super::inspect::Inspection;
 use super::plan::Plan;
 use super::*;
 use crate::backup::{
-    Backup, Catalog, Directory, Kind, Restore, Retention, Target as _, Unusable, earlier,
+    Backup, Catalog, Directory, Kind, Restore, Retention, Schedule, Target as _, Unusable, earlier,
 };
 use crate::journal::Repair;
 
@@ -183,8 +183,7 @@ impl Game {
 
     /// Prunes with the key, and returns the backups that are gone.
     fn prune(&self, retention: Retention) -> Vec<Backup> {
-        let (mut catalog, keypair) = (self.catalog(), Some(&self.machine.keypair));
-        catalog.adopt_unreadable();
+        let (catalog, keypair) = (self.catalog(), Some(&self.machine.keypair));
         catalog.prune(&catalog.plan_pruning(retention, keypair).unwrap(), keypair).unwrap();
         let remaining = self.target.list_names().unwrap();
         catalog.backups.into_iter().filter(|backup| !remaining.contains(&backup.name)).collect()
@@ -305,6 +304,74 @@ fn restore_takes_the_branch_that_was_played_last() {
         let advice = game.advice();
         assert_eq!((advice.problem, advice.survey.stray), (None, None));
     }
+}
+
+#[test]
+fn return_to_an_earlier_state_holds_from_its_first_block_and_despite_damage() {
+    let mut game = Game::at_height(2);
+    let early = game.back_up();
+    game.play_to(INTERVAL + 4);
+    game.machine.data_dir.write("key-copies", b"removed later\n").unwrap();
+    game.back_up();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let plan = Restore::plan(data_dir.directory(), (&game.target, from_ref(&early)), keypair, true);
+    plan.unwrap().run().unwrap();
+    data_dir.remove("key-copies").unwrap();
+    game.machine.signed.clear();
+    let mut schedule = Schedule::NODE;
+    schedule.expedite();
+    let mut run = |game: &mut Game| {
+        game.now += 2;
+        let run = schedule.run(game.machine.subject(), &game.target, game.now, |_| {}).unwrap();
+        (run.wait.as_secs(), run.problem)
+    };
+    assert_eq!([(); 2].map(|()| run(&mut game)), [(2, None), (2, None)]);
+    game.play_to(4);
+    assert_eq!(run(&mut game), (60 * 60, None));
+
+    let last = game.catalog().latest().unwrap().clone();
+    let intact = fs::read(game.path(&last)).unwrap();
+    for (length, height) in [(intact.len(), 4), (intact.len() - 1, 2), (0, 2)] {
+        fs::write(game.path(&last), &intact[..length]).unwrap();
+        let home = scratch();
+        let (new, Machine { genesis, keypair, .. }) = (DataDir::new(home.path()), &game.machine);
+        let restored = Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair);
+        let effect = restored.unwrap().effect.unwrap();
+        let is_named = effect.faults.iter().any(|fault| fault.contains(&last.name));
+        assert_eq!((effect.height.0, is_named), (height, height == 2));
+        assert_eq!(new.read("key-copies").unwrap(), None);
+    }
+}
+
+#[test]
+fn history_of_an_abandoned_branch_does_not_pass_for_the_new_one() {
+    let mut game = Game::at_height(2);
+    let early = game.back_up();
+    game.play_to(2 * INTERVAL + 1);
+    let lost = game.back_up();
+    game.target.remove(&lost.name).unwrap();
+    fs::remove_dir_all(game.machine.journal()).unwrap();
+    assert_eq!(game.restore().height, early.newest);
+    game.machine.signed.clear();
+    game.play_to(INTERVAL + 1);
+    let last = game.back_up();
+    assert!(game.missing(&last).is_empty());
+}
+
+#[test]
+fn private_network_that_has_lost_its_keys_gets_no_public_backup() {
+    let mut game = Game::at_height(2);
+    game.machine.data_dir.keep_keys(&plans::keys(1)).unwrap();
+    game.back_up();
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    data_dir.remove("network-keys").unwrap();
+    for _ in 0..2 {
+        let subject = game.machine.subject().private(game.catalog().is_private(keypair));
+        let created = subject.create(&mut game.catalog(), Kind::Requested).unwrap();
+        assert!(created.fault.unwrap().to_string().contains("network-keys: it is gone"));
+    }
+    assert_eq!(game.prune(days(0)).len(), 1);
+    assert!(game.catalog().is_private(keypair));
 }
 
 #[test]

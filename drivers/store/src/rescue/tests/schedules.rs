@@ -217,13 +217,29 @@ fn wrong_clock_expires_at_most_a_quarter_of_the_period() {
         let mut game = Game::at_height(5);
         let mut schedule = Schedule::NODE;
         let mut written = Vec::from([(); 5].map(|()| game.advance(&mut schedule, 5 * DAY)));
-        for jump in [error, -error] {
+        for jump in [error, -error].repeat(5) {
             game.now = game.now.saturating_add_signed(jump);
             written.extend([(); 2].map(|()| game.advance(&mut schedule, HOUR)));
         }
         assert_eq!(game.catalog().backups, written);
         assert_eq!(game.catalog().problem(), None);
     }
+}
+
+#[test]
+fn prune_spares_a_renamed_backup_and_goes_on_after_a_file_that_it_cannot_delete() {
+    let mut game = Game::at_height(2);
+    let [stuck, renamed, _, last] = [(); 4].map(|()| game.back_up());
+    fs::remove_file(game.path(&stuck)).unwrap();
+    fs::create_dir(game.path(&stuck)).unwrap();
+    let kept = format!("keep-{}", renamed.name);
+    fs::rename(game.path(&renamed), game.path(&renamed).with_file_name(&kept)).unwrap();
+    let (catalog, keypair) = (game.catalog(), Some(&game.machine.keypair));
+    let error =
+        catalog.prune(&catalog.plan_pruning(days(0), keypair).unwrap(), keypair).unwrap_err();
+    assert!(error.to_string().contains(&stuck.name));
+    let names: BTreeSet<_> = game.target.list_names().unwrap().into_iter().collect();
+    assert_eq!(names, BTreeSet::from([stuck.name, kept, last.name]));
 }
 
 #[test]

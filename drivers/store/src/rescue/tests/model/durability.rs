@@ -63,6 +63,8 @@ struct Model {
     /// Whether a file in the target may be damaged, which the node finds only after some days.
     has_damage: bool,
     has_set_clock: bool,
+    /// Whether nothing has touched the last night's other backups.
+    has_earlier_backup: bool,
 }
 
 /// The last backup of which a stop has said "backed up".
@@ -137,6 +139,7 @@ fn run(is_private: bool, steps: &[Step]) {
         held: BTreeSet::new(),
         has_damage: false,
         has_set_clock: false,
+        has_earlier_backup: false,
     };
     for step in [Step::Night([1, 0])].iter().chain(steps).chain(&[Step::Check]) {
         model.time += 60;
@@ -184,13 +187,17 @@ impl Model {
                 // The names have random parts, so the order goes by the other fields.
                 let mut files = files_in(&self.folder);
                 files.sort_by_key(|path| (self.written[path], span(path)));
-                self.has_damage |= damage.apply(files).is_some_and(|path| path.exists());
+                let harmed = damage.apply(files);
+                self.has_damage |= harmed.as_ref().is_some_and(|path| path.exists());
+                self.has_earlier_backup &=
+                    harmed == self.promise.as_ref().map(|it| it.path.clone());
                 self.held.clear();
             }
             Step::Prune(count) => {
                 let catalog = self.catalog(&target);
                 let plan = catalog.plan_pruning(days(count), Some(keypair)).unwrap();
                 catalog.prune(&plan, Some(keypair)).unwrap();
+                self.has_earlier_backup &= count > 0;
             }
             Step::Check => self.check(),
         }
@@ -231,6 +238,7 @@ impl Model {
         let path = files_in(&self.folder).into_iter().find(is_new).unwrap();
         self.promise =
             Some(Promise { bytes: fs::read(&path).unwrap(), path, tip, night: self.nights });
+        self.has_earlier_backup = true;
         let is_journal_intact = journal::check(&self.machine.journal(), |_| {}).unwrap().damage;
         if !self.has_damage && is_journal_intact.is_none() {
             self.held.extend(self.blocks_in(&self.machine.data_dir).into_values());
@@ -269,6 +277,12 @@ impl Model {
         if !is_kept {
             let is_named = effect.faults.iter().any(|fault| fault.contains(name));
             let is_lower = effect.height < promise.tip.height;
+            let is_own = self.machine.ancestry(&promise.tip).get(&effect.height)
+                == ancestry.get(&effect.height);
+            assert!(
+                is_own || content.is_none() || !self.has_earlier_backup,
+                "it revives another branch"
+            );
             return assert!(content.is_none() || is_named || !is_lower, "it hides the damage");
         }
         assert_eq!(last.unwrap().hash, promise.tip.hash(), "the promised block");

@@ -185,6 +185,7 @@ fn create(
         output.words(&format!("would back up everything to {}", target.place()))?;
         return damage.map_or(Ok(()), |damage| Err(damage.into()));
     }
+    let subject = subject.private(catalog.is_private(&keypair));
     let kind = if full { Kind::Full } else { Kind::Requested };
     let Created { backup, fault } = subject.create(&mut catalog, kind)?;
     let _progress = backup_wait::show_progress();

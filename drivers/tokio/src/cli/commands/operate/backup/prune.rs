@@ -56,8 +56,7 @@ pub(super) fn prune(
     origins.dedup();
     let mut view = PrunedView::default();
     for origin in origins {
-        let mut catalog = Catalog::open(target, origin, unix_seconds())?;
-        catalog.adopt_unreadable();
+        let catalog = Catalog::open(target, origin, unix_seconds())?;
         let plan = catalog.plan_pruning(retention, keypair)?;
         if !dry_run {
             catalog.prune(&plan, keypair)?;
