@@ -475,7 +475,8 @@ pub(super) fn first_intact<'a>(
     for backup in backups {
         match Attachment::read(target, backup, keypair) {
             Ok(Some(files)) => return Ok(Some(((backup.newest, backup.created), files))),
-            Ok(None) | Err(BackupError::Damaged { .. }) => {}
+            Ok(None) => {}
+            Err(error) if error.is_damage() => {}
             Err(error) => return Err(error),
         }
     }

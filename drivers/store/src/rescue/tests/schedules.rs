@@ -1,6 +1,7 @@
 //! Months of scheduled backups: what they store, what they read, and what a lost file costs.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{fs, io};
 
@@ -10,8 +11,8 @@ use super::machine::INTERVAL;
 use super::{DAY, Game, days, files_in, flip};
 use crate::backup::attachment::Attachment;
 use crate::backup::{
-    Backup, BackupError, Directory, FILE_BLOCKS, Found, Header, Kind, Schedule, Target, Unfinished,
-    earlier,
+    Backup, BackupError, Catalog, Directory, FILE_BLOCKS, Found, Header, Intact, Kind, Schedule,
+    Target, Unfinished, check, earlier,
 };
 use crate::idempotency_log::{FILE, HEADER};
 use crate::journal;
@@ -119,6 +120,19 @@ fn newest_backup_alone_restores_the_game() {
     assert_eq!((effect.height, effect.missing.heights()), (last.newest, vec![[1, 2 * INTERVAL]]));
     assert_eq!(game.machine.data_dir.read(FILE).unwrap().unwrap().as_bytes(), keys);
     assert!(game.machine.play(1, true));
+}
+
+#[test]
+fn golden_backup_restores_with_its_history() {
+    let target = Directory::new(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/backup/golden"));
+    let Game { machine, now, .. } = Game::at_height(0);
+    let mut catalog = Catalog::open(&target, machine.origin(), now).unwrap();
+    let last = catalog.latest().unwrap().clone();
+    let Intact { chain, verified, .. } = catalog.verify(&last, &machine.keypair).unwrap();
+    assert_eq!((chain.len(), verified.height.0, verified.missing.count()), (2, INTERVAL + 1, 0));
+    let files = Attachment::read(&target, &last, &machine.keypair).unwrap().unwrap();
+    assert_eq!(files.get("group-link").unwrap(), b"secret\n");
+    assert!(last.stands_alone() && chain.iter().all(|file| check(&target, file, None).is_ok()));
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! Describes the files that accompany a backup's blocks, for the `backup` commands.
 
-use bitcraps_host::backup::{
-    ATTACHMENT_EXTENSION, Attached, Backup, BackupError, Target, attachment_name,
-};
+use bitcraps_host::backup::{ATTACHMENT_EXTENSION, Attached, Backup, Target, attachment_name};
 use bitcraps_host::data_dir::layout;
 use bitcraps_protocol::identity::Keypair;
 use serde::Serialize;
@@ -44,7 +42,7 @@ impl AttachmentView {
             }
             Attached::Encrypted => State::Encrypted,
             Attached::Missing => State::Missing,
-            Attached::Unreadable(BackupError::Damaged { .. }) => State::Damaged,
+            Attached::Unreadable(cause) if cause.is_damage() => State::Damaged,
             Attached::Unreadable(cause) => {
                 error = Some(sentence(&cause.into()));
                 State::Unreadable
