@@ -64,4 +64,6 @@ pub use bitcraps_store::history::{StoredRolls, night_starts};
 #[doc(hidden)]
 pub use bitcraps_store::host_options;
 #[doc(hidden)]
+pub use bitcraps_store::nights_file;
+#[doc(hidden)]
 pub use bitcraps_store::rescue;

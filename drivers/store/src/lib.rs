@@ -31,6 +31,8 @@ pub mod journal;
 pub mod lock;
 #[doc(hidden)]
 pub mod mount;
+#[doc(hidden)]
+pub mod nights_file;
 mod owner;
 #[doc(hidden)]
 pub mod path_mistake;

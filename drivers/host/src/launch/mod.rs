@@ -132,9 +132,10 @@ impl Launched {
         Ok(())
     }
 
-    /// Keeps another restore from replacing the settings. Call it once the start can no longer fail.
+    /// Records the network's privacy, and keeps another restore from replacing the settings. Call it
+    /// once the start can no longer fail.
     pub fn keep_settings(&self) {
-        if let Err(error) = bitcraps_store::rescue::keep_settings(&self.home) {
+        if let Err(error) = bitcraps_store::rescue::record_start(&self.home) {
             tracing::warn!(%error, "another restore may replace the settings; check the disk");
         }
     }

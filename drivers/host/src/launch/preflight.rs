@@ -14,7 +14,7 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
 use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
 use bitcraps_store::lock::Lock;
-use bitcraps_store::rescue::{Move, Problem, is_privacy_unknown};
+use bitcraps_store::rescue::{Move, privacy_problem};
 pub use bitcraps_store::role::Role;
 use bitcraps_store::{access, mount};
 
@@ -152,9 +152,8 @@ impl<E: From<LaunchError>> Report<E> {
             let next = "run the game on one computer only";
             let reason = format!("{moved}; `bitcraps status` prints the next step");
             report.add("game", Err(StartError::Refused(reason)), next);
-        } else if is_privacy_unknown(&data_dir) {
+        } else if let Some(problem) = privacy_problem(&data_dir) {
             let next = "restore its keys, or declare it public";
-            let problem = Problem::PrivacyUnknown;
             let reason = format!("{problem}; `bitcraps status` prints the next step");
             report.add("game", Err(StartError::Refused(reason)), next);
         }

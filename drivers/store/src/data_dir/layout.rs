@@ -6,15 +6,18 @@ pub(crate) const NETWORK_KEYS: &str = "network-keys";
 pub(crate) const UNREADABLE_KEYS: &str = "network-keys.1.unreadable";
 pub(crate) const GROUP_LINK: &str = "group-link";
 pub(crate) const NIGHTS: &str = "nights";
-/// A copy of `nights` that turned up after the game had continued without it.
+/// Stored by 0.6.0 to 0.8.0: a copy of `nights` that turned up after the game had continued.
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
 /// The results that have left `nights`, newest first.
 pub const EARLIER_NIGHTS: &str = "nights.earlier";
 /// The hosts' signed records of tournaments, newest first.
 pub const NIGHT_RECORDS: &str = "night-records";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
+/// The privacy and the date of the attached files.
+pub(crate) const GAME_STATE: &str = "game-state";
+/// Stored by 0.6.0 to 0.8.0: a restore has found no `.files`.
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
-/// The age of files that a restore has left beside newer blocks.
+/// Stored by 0.7.0 and 0.8.0: a restore has found only older ones.
 pub(crate) const STALE_FILES: &str = "stale-files";
 /// The folder in which a `--set-aside` gathers the files that it moves.
 pub(crate) const UNFINISHED_SET_ASIDE: &str = "set-aside.unfinished";
@@ -25,11 +28,10 @@ pub const NIGHT_RULES: &str = "night-rules.json";
 /// The number of bots that `host` can run.
 const BOTS: u8 = 8;
 
-/// Every file and directory. A restore writes them in this order: the network's keys, or the doubt
-/// about them, first, so that a crash cannot leave a public network behind.
+/// Every file and directory, in the order of a restore's writes.
 pub const TABLE: &[Row] = &[
+    Row::network(&[GAME_STATE, PRIVACY_UNKNOWN, STALE_FILES]).attached(Rule::Record),
     Row::network(&[NETWORK_KEYS]).secret().attached(Rule::HighestKey).archived(),
-    Row::network(&[PRIVACY_UNKNOWN, STALE_FILES]).attached(Rule::Optional),
     Row::node(&["identity"]).secret().archived(),
     Row::network(&["genesis"]).chain().archived(),
     Row::network(&["journal"]).chain(),
@@ -114,6 +116,8 @@ pub enum Saved {
 /// The copy of a file that wins in a restore. Except for `Optional`, a missing file always returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
+    /// None: the restore writes a new one, which describes the merged files.
+    Record,
     /// The one with the newest network key, so that no excluded member is readmitted.
     HighestKey,
     /// The lines of all copies.

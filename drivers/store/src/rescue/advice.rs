@@ -3,7 +3,7 @@
 
 use super::facts::{GENESIS, Options, Role, Survey, Vacancy};
 use super::plan::plan;
-use super::{Move, merge};
+use super::{Move, state};
 use crate::data_dir::layout::{BACKUP_TARGET, NETWORK_KEYS};
 
 /// The largest network in which a validator cannot learn its lost votes from the others.
@@ -39,8 +39,8 @@ pub enum Problem {
     NoKeys,
     /// Nothing shows whether a start would make a private game public.
     #[error(
-        "the game may be private: it was restored from backups without their `.files`, which hold \
-         a private game's keys"
+        "the game may be private: it has no keys, and nothing shows that it is public, as after a \
+         restore from backups without their `.files`"
     )]
     PrivacyUnknown,
     /// The key has been used, but there is no journal.
@@ -159,7 +159,7 @@ fn without_network(survey: &Survey, vacancy: Vacancy) -> (Option<Problem>, Remed
 
 fn with_network(survey: &Survey) -> (Option<Problem>, Remedy) {
     let plan = plan(&survey.facts, &Options::default());
-    if plan.changed.contains(NETWORK_KEYS) && !merge::has_key(&survey.facts.files) {
+    if plan.changed.contains(NETWORK_KEYS) && !state::has_key(&survey.facts.files) {
         return (Some(Problem::NoKeys), restore_from(survey, survey.configured.as_ref()));
     }
     if survey.facts.unreadable.contains_key(NETWORK_KEYS) {

@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use bitcraps_api::phrase;
 use bitcraps_protocol::identity::Keypair;
 
-use super::execute::remove_file;
 use super::step::{Command, Purpose};
-use super::{ExistingKey, Guide, Key, Message, Move, Problem, Start, markers, set_aside};
+use super::{
+    ExistingKey, Guide, Key, Message, Move, Privacy, Problem, Start, privacy_problem, record_file,
+    set_aside,
+};
 use crate::backup::{BackupError, Unusable};
-use crate::data_dir::layout::PRIVACY_UNKNOWN;
 use crate::identity::{Cost, IdentityError, Passphrase};
 use crate::lock::Lock;
 use crate::{Identity, files};
@@ -40,15 +41,6 @@ pub enum Refusal {
     Unusable(#[from] Unusable),
 }
 
-/// The kind of game that the operator expects `host` to start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Privacy {
-    /// `--private`.
-    Private,
-    /// `--public`.
-    Public,
-}
-
 impl Guide<'_> {
     /// Fails if the game is moving. Call it before an identity is created, which would block an
     /// import. It also completes an interrupted `--set-aside`, for which it takes the lock itself.
@@ -75,7 +67,7 @@ impl Guide<'_> {
         self.check(keypair, start, None)
     }
 
-    /// Decides whether a node starts, and records that a game of unknown privacy is `declared`
+    /// Decides whether a node starts, and records that a game without keys is `declared`
     /// public. Returns the warnings. Without a genesis, `host` then founds a network.
     pub fn start(
         &self,
@@ -86,17 +78,14 @@ impl Guide<'_> {
         let data_dir = self.data_dir;
         let lacks_keys = declared == Some(Privacy::Private)
             && data_dir.has_genesis()
-            && markers::is_public(data_dir);
+            && record_file::has_no_keys(data_dir);
         let warnings = match self.check(keypair, start, declared) {
             Err(Refusal::Unsafe(text)) if lacks_keys => return Err(Refusal::Usage(text)),
             Ok(_) if lacks_keys => return Err(Refusal::Usage(self.not_private(start))),
             checked => checked?,
         };
-        if declared == Some(Privacy::Public) {
-            let path = data_dir.directory().join(PRIVACY_UNKNOWN);
-            if path.exists() {
-                remove_file(&path)?;
-            }
+        if declared == Some(Privacy::Public) && privacy_problem(data_dir).is_some() {
+            record_file::declare_public(data_dir)?;
         }
         Ok(warnings)
     }
@@ -113,9 +102,8 @@ impl Guide<'_> {
         let refusal = |text: Message| {
             warnings.iter().fold(text, |all, next| all.and(next.clone().into_warning()))
         };
-        let is_undecided = declared != Some(Privacy::Public)
-            && self.data_dir.has_genesis()
-            && markers::is_privacy_unknown(self.data_dir);
+        let undecided = privacy_problem(self.data_dir)
+            .filter(|_| declared != Some(Privacy::Public) && self.data_dir.has_genesis());
         match advice.problem {
             Some(Problem::NoGenesis | Problem::NoNetwork | Problem::NotRestored)
                 if !start.hosts =>
@@ -123,10 +111,10 @@ impl Guide<'_> {
                 return Err(Refusal::Usage(refusal(text)));
             }
             _ if advice.refuses(start) => return Err(Refusal::Unsafe(refusal(text))),
-            None if is_undecided => return Err(Refusal::Unsafe(refusal(text))),
+            None if undecided.is_some() => return Err(Refusal::Unsafe(refusal(text))),
             // The notice is about the journal, with which this start could continue.
-            Some(_) if is_undecided => {
-                let cause = Message::from(format!("{}.", Problem::PrivacyUnknown));
+            Some(_) if let Some(problem) = undecided => {
+                let cause = Message::from(format!("{problem}."));
                 let steps = self.privacy_steps(Message::default(), self.start_command(start, None));
                 return Err(Refusal::Unsafe(refusal(cause.and(steps))));
             }

@@ -9,7 +9,7 @@ use super::blocks::Source;
 use super::facts::{Effect, Occupant, Role, Unreadable};
 use super::inspect::{Inspection, voteless_role};
 use super::plan::{Plan, Write};
-use super::{ACCEPTED, Message, is_game, markers, set_aside};
+use super::{ACCEPTED, Message, is_game, markers, record_file, set_aside};
 use crate::backup::attachment::Attachment;
 use crate::backup::location::remembered;
 use crate::backup::{self, BackupError, Directory, Restore, Subject, Unusable};
@@ -53,6 +53,7 @@ impl Inspection<'_> {
                         .map_err(BackupError::at(place, "create"))?;
                 }
                 Write::Identity(from) => set_aside::copy_identity(from, data_dir)?,
+                Write::Record(record) => record_file::write(data_dir, *record)?,
                 Write::File(name, content) => write_file(&home.join(name), content)?,
                 Write::Keep(name, Unreadable { aside, .. }) => {
                     files::rename(home.join(name), aside)

@@ -7,7 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::time::BlockTime;
 
 use super::other_game::OtherGame;
-use super::stale::Rank;
+use super::state::{Date, GameState, LIVE};
 use super::{Move, Problem};
 use crate::backup::attachment::Attachment;
 use crate::backup::{Backup, Missing};
@@ -16,8 +16,8 @@ pub(super) const GENESIS: &str = "genesis";
 /// The copy of the network's keys that the game's first bot has.
 pub(super) const BOT_KEYS: &str = "bots/1/network-keys";
 
-/// The files that accompany a backup, with the rank of that backup.
-pub(super) type Snapshot = (Rank, Attachment);
+/// The date of a backup, and the state that it holds.
+pub(super) type Snapshot = (Date, GameState);
 
 /// One game in a data directory and its backups.
 #[derive(Default)]
@@ -40,12 +40,10 @@ pub(super) struct Facts {
     pub(super) basis: Option<Basis>,
     /// The height that the directory's files have seen, or 0 if that is unknown.
     pub(super) files_height: Height,
-    /// The backup from which an interrupted restore or import has taken those files.
-    pub(super) files_origin: Option<Rank>,
-    /// The copies of the files on all branches, highest first.
+    /// The copies of the state on all branches, highest first.
     pub(super) copies: Vec<Snapshot>,
-    /// The best of the copies that an earlier restore lacked.
-    pub(super) overdue: Option<Snapshot>,
+    /// The best copy from a period whose blocks were restored without their files.
+    pub(super) overdue: Option<GameState>,
 }
 
 /// A file that cannot be read. It may be newer than any copy, so it is never overwritten.
@@ -114,10 +112,10 @@ pub struct Effect {
 /// A chain of backups that replaces the journal.
 #[derive(Default)]
 pub(super) struct Basis {
-    /// The rank of its last backup.
-    pub(super) rank: Rank,
-    /// Its last intact copy of the files.
-    pub(super) files: Option<Snapshot>,
+    /// The date of its last backup.
+    pub(super) date: Date,
+    /// Its last intact copy of the state.
+    pub(super) state: Option<GameState>,
     /// Whether the journal is on another branch.
     pub(super) is_fork: bool,
     /// Whether it is known that the key hosts a game in it.
@@ -188,6 +186,11 @@ pub(super) struct Vacancy {
 }
 
 impl Facts {
+    /// Returns the date of the blocks that the directory's files have seen.
+    pub(super) fn own_blocks(&self) -> Option<Date> {
+        (self.files_height > Height(0)).then_some((self.files_height, LIVE))
+    }
+
     /// Returns whether the directory has the file `name`, readable or not.
     pub(super) fn has(&self, name: &str) -> bool {
         self.files.0.contains_key(name) || self.unreadable.contains_key(name)

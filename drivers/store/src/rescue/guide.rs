@@ -13,7 +13,7 @@ use super::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use super::words::{Shell, grouped};
 use super::{
     ExistingKey, Key, Message, Move, Problem, Restorer, Start, highest_block, is_game, markers,
-    set_aside, stored_addresses,
+    privacy_problem, set_aside, stored_addresses,
 };
 use crate::backup::location::{is_decided, remembered};
 use crate::backup::{Backup, Target, Unusable};
@@ -98,7 +98,7 @@ impl Guide<'_> {
             || Move::of(data_dir).is_some()
             || set_aside::is_interrupted(data_dir)
             || has_own_target()
-            || markers::is_privacy_unknown(data_dir)
+            || privacy_problem(data_dir).is_some()
             || !data_dir.has_genesis() && journal::is_unused(&directory).unwrap_or_default()
             || founder_has_lost_all().unwrap_or_default()
     }
@@ -178,8 +178,7 @@ impl Guide<'_> {
             (_, _, None) => format!("{problem}.").into(),
         };
         // A restore that mends another problem may also bring the keys.
-        let is_in_doubt = markers::is_privacy_unknown(self.data_dir);
-        let problem = advice.problem.or(is_in_doubt.then_some(Problem::PrivacyUnknown));
+        let problem = advice.problem.or_else(|| privacy_problem(self.data_dir));
         let diagnosis =
             problem.map(|problem| Diagnosis { problem, description: describe(problem) });
         let mut warnings = self.findings(advice);
@@ -296,7 +295,7 @@ impl Guide<'_> {
             );
             command.peers = Some("HOST:PORT".into());
         }
-        if markers::is_privacy_unknown(self.data_dir) {
+        if privacy_problem(self.data_dir).is_some() {
             steps = self.privacy_steps(steps, command);
         } else {
             steps.push(self.shell.step(Purpose::Continue, Command::Start(command)));
@@ -337,7 +336,7 @@ impl Guide<'_> {
             }
             Some(Problem::Damaged) => self.shell.step(Purpose::SetJournalAside, Command::Repair),
             // Such a start would be refused.
-            _ if markers::is_privacy_unknown(self.data_dir) => Message::default(),
+            _ if privacy_problem(self.data_dir).is_some() => Message::default(),
             _ => node(Purpose::FetchFromPeers, false).and(node(Purpose::GiveUpChips, true)),
         };
         let purpose = if problem == Some(Problem::NotRestored) {
@@ -368,13 +367,20 @@ impl Guide<'_> {
         })
     }
 
-    /// Returns the ways to start a game of unknown privacy: with its keys, or as a public one with
-    /// the options of `command`, after the `notes` for that start.
+    /// Returns the ways to start a game that has a [`privacy_problem`]: with its keys, or as a public
+    /// one with the options of `command`, after the `notes` for that start.
     pub(super) fn privacy_steps(&self, notes: Message, mut command: StartCommand) -> Message {
+        let is_private = privacy_problem(self.data_dir) == Some(Problem::NoKeys);
+        if is_private && !command.start.hosts {
+            let copy =
+                format!("Or copy the file `network-keys` from another node to {}.", self.home());
+            let restore = self.shell.restore_step(Purpose::FindFiles, Argument::AnyTarget);
+            return restore.and(self.shell.step(Purpose::JoinAgain, Command::Join)).and(copy);
+        }
         command.start.hosts = true;
         command.options.push("--public".into());
-        let declare = self.shell.step(Purpose::ContinueIfPublic, Command::Start(command));
-        self.privacy_remedies().and(notes).and(declare)
+        let purpose = if is_private { Purpose::GiveUpPrivacy } else { Purpose::ContinueIfPublic };
+        self.privacy_remedies().and(notes).and(self.shell.step(purpose, Command::Start(command)))
     }
 
     pub(super) fn privacy_remedies(&self) -> Message {

@@ -16,10 +16,8 @@ use super::blocks::{self, Source};
 use super::facts::{
     BOT_KEYS, Basis, Facts, GENESIS, Journal, Occupant, Role, Snapshot, Unreadable,
 };
-use super::merge::{Dating, is_certain, settings};
-use super::moving::importing_height;
-use super::stale::{Rank, Stale};
-use super::{Problem, highest_block, is_game, markers, set_aside};
+use super::state::GameState;
+use super::{Problem, highest_block, is_game, markers, merge, set_aside};
 use crate::backup::attachment::{Attachment, NETWORK_KEYS};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable};
 use crate::data_dir::DataDir;
@@ -224,8 +222,8 @@ impl<'a> Inspection<'a> {
         if let Some((target, chain @ [.., last])) = basis {
             let (place, is_dated) = (target.place(), facts.files_height > Height(0));
             facts.basis = Some(Basis {
-                rank: (last.newest, last.created),
-                files: first_intact(target, chain.iter().rev(), keypair)?,
+                date: (last.newest, last.created),
+                state: first_intact(target, chain.iter().rev(), keypair)?.map(|(_, state)| state),
                 is_fork: is_dated && Loss::of(&directory, origin, blocks((target, chain)))?.is_fork,
                 hosts,
                 target: if markers::is_local(data_dir, &place) {
@@ -234,17 +232,12 @@ impl<'a> Inspection<'a> {
                     Some(markers::full_place(&place))
                 },
             });
-            // An interrupted import or restore leaves files without the blocks that date them.
-            if !is_dated {
-                let imported = importing_height(data_dir).map(|height| (height, u64::MAX));
-                facts.files_origin =
-                    imported.or_else(|| files_origin(&facts.files, catalogs, keypair));
-            }
         }
-        let Some(stale) = Dating::of(facts).stale else { return Ok(()) };
+        let state = merge::with_basis(facts);
         facts.overdue = match basis {
-            Some(basis) => overdue(&stale, catalogs, blocks(basis), keypair)?,
-            None => overdue(&stale, catalogs, tips(Scanner::open(&directory, origin)?), keypair)?,
+            _ if state.gap.is_none() => None,
+            Some(basis) => overdue(&state, catalogs, blocks(basis), keypair)?,
+            None => overdue(&state, catalogs, tips(Scanner::open(&directory, origin)?), keypair)?,
         };
         Ok(())
     }
@@ -386,19 +379,6 @@ fn files_height(data_dir: &DataDir, origin: Origin, own: &Journal, local: &Catal
     height
 }
 
-/// Returns the highest backup whose settings begin with all of the directory's `files`, as they do
-/// after an interrupted restore of that backup.
-fn files_origin(files: &Attachment, catalogs: &[Catalog<'_>], keypair: &Keypair) -> Option<Rank> {
-    let own = settings(files);
-    if own.is_empty() {
-        return None;
-    }
-    // Without a match the files stay, so an attachment that cannot be read does no harm.
-    let read = |(target, backup)| first_intact(target, [backup], keypair).ok().flatten();
-    let mut copies = ranked(catalogs).into_iter().filter_map(read);
-    copies.find(|(_, copy)| settings(copy).starts_with(&own)).map(|(rank, _)| rank)
-}
-
 /// Reads the highest and the most recent intact attachment, among `limit` backups each.
 /// They differ after a restore, which does not undo a rotation of the network's key. If neither has
 /// that key, the node may have lost it, so earlier attachments are searched too. Those that cannot be
@@ -413,14 +393,15 @@ pub(super) fn attachments(
     let mut found = Vec::new();
     found.extend(first_intact(catalog.target, catalog.ranked().iter().take(limit), keypair)?);
     found.extend(first_intact(catalog.target, recent(), keypair)?);
-    let has_keys = |(_, files): &Snapshot| files.0.contains_key(NETWORK_KEYS);
+    let has_keys = |(_, state): &Snapshot| state.files.0.contains_key(NETWORK_KEYS);
     if !found.is_empty() && !found.iter().any(has_keys) {
         let read = |backup| {
             let copy = first_intact(catalog.target, [backup], keypair);
             copy.inspect_err(|error| skipped.push(error.to_string())).ok()?
         };
-        let mut certain = recent().skip(1).filter_map(read).filter(|(_, copy)| is_certain(copy));
-        if !found.iter().any(|(_, copy)| is_certain(copy)) {
+        let mut certain =
+            recent().skip(1).filter_map(read).filter(|(_, copy)| copy.privacy.is_some());
+        if !found.iter().any(|(_, copy)| copy.privacy.is_some()) {
             found.extend(certain.next());
         }
         if !found.iter().any(has_keys) {
@@ -430,27 +411,28 @@ pub(super) fn attachments(
     Ok(found)
 }
 
-/// Reads the highest attachment that `stale` lacks on the branch of `blocks`.
+/// Reads the newest copy that `state` lacks on the branch of `blocks`.
 fn overdue(
-    stale: &Stale,
+    state: &GameState,
     catalogs: &[Catalog<'_>],
     blocks: impl Iterator<Item = Tip>,
     keypair: &Keypair,
-) -> Result<Option<Snapshot>, BackupError> {
+) -> Result<Option<GameState>, BackupError> {
     let mut candidates = ranked(catalogs);
-    candidates.retain(|(_, backup)| stale.lacks((backup.newest, backup.created)));
+    candidates.retain(|(_, it)| state.gap.is_some_and(|gap| gap.contains((it.newest, it.created))));
     let mut reached = Height(0);
     for tip in blocks {
         reached = tip.height;
         candidates.retain(|(_, backup)| !backup.contradicts(tip));
-        if candidates.is_empty() || reached >= stale.blocks.0 {
+        if candidates.first().is_none_or(|(_, highest)| highest.newest <= reached) {
             break;
         }
     }
     for (target, backup) in candidates.into_iter().filter(|(_, backup)| backup.newest <= reached) {
-        let found = first_intact(target, [backup], keypair)?;
-        if found.as_ref().is_some_and(|(_, copy)| !stale.is_shared_by(copy)) {
-            return Ok(found);
+        if let Some((_, copy)) = first_intact(target, [backup], keypair)?
+            && state.lacks(&copy)
+        {
+            return Ok(Some(copy));
         }
     }
     Ok(None)
@@ -473,8 +455,9 @@ pub(super) fn first_intact<'a>(
     keypair: &Keypair,
 ) -> Result<Option<Snapshot>, BackupError> {
     for backup in backups {
+        let date = (backup.newest, backup.created);
         match Attachment::read(target, backup, keypair) {
-            Ok(Some(files)) => return Ok(Some(((backup.newest, backup.created), files))),
+            Ok(Some(files)) => return Ok(Some((date, GameState::of_backup(files, date)))),
             Ok(None) => {}
             Err(error) if error.is_damage() => {}
             Err(error) => return Err(error),

@@ -6,22 +6,8 @@ use std::path::Path;
 use bitcraps_api::endpoint::is_peer_address;
 
 use crate::backup::location;
-use crate::data_dir::layout::{BACKUP_TARGET, PRIVACY_UNKNOWN};
+use crate::data_dir::layout::BACKUP_TARGET;
 use crate::data_dir::{DataDir, DataDirError};
-
-/// Returns whether the game may have been private, although it has no network key. Such a
-/// game must not start.
-pub fn is_privacy_unknown(data_dir: &DataDir) -> bool {
-    #[cfg(test)]
-    if super::tests::flaw::Flaw::PrivacyDoubtIsForgotten.is_on() {
-        return false;
-    }
-    data_dir.directory().join(PRIVACY_UNKNOWN).exists() && is_public(data_dir)
-}
-
-pub(super) fn is_public(data_dir: &DataDir) -> bool {
-    data_dir.keys().is_ok_and(|stored| stored.keys.is_empty())
-}
 
 /// Records the directory or bucket to which a node is backed up, for the starts and commands that
 /// name none.

@@ -3,14 +3,14 @@
 //! | stage | modules | it |
 //! |---|---|---|
 //! | inspect | `inspect`, `blocks`, `survey` | reads the data directory and the backups into `facts` |
-//! | plan | `plan`, `merge`, `advice` | decides from those facts, without I/O |
+//! | plan | `plan`, `merge`, `state`, `advice` | decides from those facts, without I/O |
 //! | execute | `execute` | performs the plan's writes |
 //!
 //! A dry run describes the plan, and `status`, `doctor` and every start take their advice from it.
 //!
 //! Commands use a [`Guide`], which runs these stages, and a [`Staging`] directory to move a game. A
 //! [`RestoreSource`] first turns whatever the operator has left of a game into backups. All advice
-//! is a [`Message`] of typed steps.
+//! is a [`Message`] of typed steps. Only `released` infers anything from the files of earlier releases.
 
 mod advice;
 mod blocks;
@@ -25,10 +25,12 @@ mod merge;
 mod moving;
 mod other_game;
 mod plan;
+mod record_file;
+mod released;
 mod restore;
 mod set_aside;
 mod source;
-mod stale;
+mod state;
 mod step;
 mod survey;
 #[cfg(test)]
@@ -42,16 +44,17 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Label, Record};
 
 pub use self::advice::{Problem, Start};
-pub use self::commands::{Privacy, Refusal};
+pub use self::commands::Refusal;
 pub use self::facts::Effect;
 pub use self::guide::{ASK_FRIENDS, Diagnosis, Guide, Notice};
 pub use self::inspect::Restorer;
-pub use self::markers::{is_privacy_unknown, remember_target, stored_addresses};
+pub use self::markers::{remember_target, stored_addresses};
 pub use self::moving::{ImportError, Imported, Move, Staging, portable};
 pub use self::plan::Restored;
+pub use self::record_file::{privacy_problem, record_start};
 pub use self::restore::{Report, Request};
 pub use self::source::RestoreSource;
-pub use self::stale::keep_settings;
+pub use self::state::Privacy;
 pub use self::step::{ExistingKey, Message};
 pub use self::survey::Key;
 pub use self::words::{Shell, grouped};

@@ -5,7 +5,6 @@
 //! other files are inside the backup, so a passphrase on the identity protects everything. Up to 0.8.0,
 //! the first file held the backup's attachment, and most files were also there by themselves.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
@@ -16,7 +15,8 @@ use super::execute::{accept_loss, remove_file, write_file};
 use super::facts::Role;
 use super::inspect::voteless_role;
 use super::set_aside::IDENTITY;
-use super::{Restorer, blocks, highest_block, is_game};
+use super::state::GameState;
+use super::{Restorer, blocks, highest_block, is_game, record_file};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
@@ -186,7 +186,7 @@ impl<'a> Staging<'a> {
         }
 
         write_whole(&data_dir.moved_marker(), format!("{IMPORTING}{}\n", last.name).as_bytes())?;
-        attachment.iter().try_for_each(|files| self.install_attached(files))?;
+        attachment.iter().try_for_each(|files| self.install_attached(files, last))?;
         for (entry, name) in layout::archived() {
             let is_attached = layout::find(&name).is_some_and(|row| row.saved.is_attached());
             let inside = attachment.as_ref().filter(|_| !is_attached).and_then(|it| it.get(&name));
@@ -231,8 +231,11 @@ impl<'a> Staging<'a> {
         Attachment::read(&Directory::new(&self.path), backup, keypair)
     }
 
-    fn install_attached(&self, attachment: &Attachment) -> Result<(), BackupError> {
-        for (name, rule) in layout::attached().collect::<BTreeMap<_, _>>() {
+    fn install_attached(&self, attachment: &Attachment, of: &Backup) -> Result<(), BackupError> {
+        // The marker `moved` guards the files until they are complete.
+        let state = GameState::of_backup(attachment.clone(), (of.newest, of.created));
+        record_file::write(self.data_dir, state.record())?;
+        for (name, rule) in layout::attached().filter(|(_, rule)| *rule != Rule::Record) {
             let path = self.data_dir.directory().join(&name);
             match attachment.0.get(&name) {
                 // This computer's own target is the one that it can reach.
@@ -268,11 +271,6 @@ impl From<BackupError> for ImportError {
 /// Returns the names in transit and the paths in `home` of the files that can move beside the backup.
 pub fn portable(home: &Path) -> impl Iterator<Item = (String, PathBuf)> {
     layout::archived().map(|(entry, name)| (entry, home.join(name)))
-}
-
-/// Returns the height of the game whose import has begun, if any.
-pub(super) fn importing_height(data_dir: &DataDir) -> Option<Height> {
-    backup::name::newest(&importing(data_dir)?)
 }
 
 /// Returns the name of the backup whose import has begun, if any.

@@ -7,11 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::facts::{Effect, Facts, GENESIS, Occupant, Options, Role, Unreadable};
+use super::state::{Privacy, Record};
 use super::{Problem, merge};
 use crate::backup::attachment::Attachment;
-use crate::data_dir::layout::{
-    BACKUP_TARGET, HOST_OPTIONS, HOST_RULES, NETWORK_KEYS, PRIVACY_UNKNOWN, STALE_FILES,
-};
+use crate::data_dir::layout::{self, BACKUP_TARGET, GAME_STATE, HOST_OPTIONS, HOST_RULES};
 
 /// The writes of a restore, in order, and their result.
 #[derive(Default)]
@@ -28,6 +27,8 @@ pub(super) struct Plan {
     present: BTreeSet<String>,
     /// Whether the directory is a game's after those writes.
     is_game: bool,
+    /// Its record after them.
+    record: Record,
 }
 
 /// One change to a data directory. It is durable before the next one begins.
@@ -36,6 +37,8 @@ pub(super) enum Write {
     SetAside { occupant: Occupant, keeps_key: bool },
     /// Copies the identity from this directory.
     Identity(PathBuf),
+    /// Stores the privacy and the date of the files.
+    Record(Record),
     /// Creates or replaces a file.
     File(String, Vec<u8>),
     /// Moves a file that cannot be read out of the way.
@@ -104,7 +107,6 @@ pub(super) fn plan(facts: &Facts, options: &Options) -> Plan {
     if unresolved.is_none() {
         plan.writes.extend(options.identity.clone().map(Write::Identity));
     }
-    // The keys come first, so that a crash cannot leave a public network behind.
     plan.merge_files(facts, options.link.as_ref());
     if !facts.is_genesis_intact && !plan.changed.contains(GENESIS) {
         plan.restore(GENESIS, facts.genesis.clone());
@@ -129,7 +131,7 @@ pub(super) fn plan(facts: &Facts, options: &Options) -> Plan {
             plan.writes.push(Write::TakeBack { forgets_votes: voteless.is_none() });
         }
         // A record that was restored or guessed may name another computer's path.
-        let had_guessed = facts.has(PRIVACY_UNKNOWN) && !facts.has(NETWORK_KEYS);
+        let had_guessed = merge::own_record(facts).privacy.is_none();
         if had_guessed || plan.changed.contains(BACKUP_TARGET) {
             plan.writes.extend(options.target.clone().map(Write::FollowDisk));
         }
@@ -156,37 +158,55 @@ impl Plan {
     fn new(facts: &Facts) -> Self {
         let unreadable = facts.unreadable.clone();
         let present = facts.files.0.keys().chain(unreadable.keys()).cloned().collect();
-        Self { present, unreadable, is_game: facts.is_game, ..Self::default() }
+        Self {
+            present,
+            unreadable,
+            is_game: facts.is_game,
+            record: merge::own_record(facts),
+            ..Self::default()
+        }
     }
 
     fn merge_files(&mut self, facts: &Facts, link: Option<&Attachment>) {
-        let merged = merge::merge(facts, link);
-        for (name, content) in merged.files {
+        let (own, mut state) = (merge::own(facts), merge::with_all(facts, link));
+        self.restored.are_files_stale = state.is_stale();
+        self.restored.is_privacy_unknown = state.privacy.is_none();
+        let record = state.record();
+        let files = layout::attached().filter_map(|(name, _)| state.files.0.remove_entry(&name));
+        let files: Vec<_> =
+            files.filter(|(name, new)| own.files.0.get(name) != Some(new)).collect();
+        if files.is_empty() && record == own.record() && record.privacy.is_some() {
+            return;
+        }
+        // First the privacy, so that a crash cannot leave a public network behind. The files keep
+        // their old date until all are written, so a repetition writes the rest.
+        if !files.is_empty() {
+            self.store(Record { privacy: record.privacy, ..own.record() });
+        }
+        for (name, content) in files {
             // After a crash, `peers` without a genesis would pass for a relay's directory.
             if name == "peers" && !facts.has(GENESIS) {
                 self.restore(GENESIS, facts.genesis.clone());
             }
             self.restore(&name, content);
         }
-        // After the files and before the journal, so that a repetition completes either.
-        match merged.stale {
-            Some(record) => self.write(STALE_FILES, record.encode()),
-            None if facts.unreadable.contains_key(STALE_FILES) => {}
-            None => self.remove(STALE_FILES),
-        }
-        self.restored.are_files_stale = merged.are_files_stale;
-        self.restored.is_privacy_unknown = merged.is_privacy_unknown;
-        if !merged.is_privacy_unknown {
-            return self.remove(PRIVACY_UNKNOWN);
-        }
-        if !self.present.contains(PRIVACY_UNKNOWN) {
-            self.write(PRIVACY_UNKNOWN, Vec::new());
-        }
+        self.store(record);
         // The record of the game's target is missing with the attachments.
-        if let Some(target) = facts.basis.as_ref().and_then(|basis| basis.target.as_ref())
+        if record.privacy.is_none()
+            && let Some(target) = facts.basis.as_ref().and_then(|basis| basis.target.as_ref())
             && !self.present.contains(BACKUP_TARGET)
         {
             self.write(BACKUP_TARGET, format!("{target}\n").into_bytes());
+        }
+    }
+
+    fn store(&mut self, record: Record) {
+        if self.present.insert(GAME_STATE.into())
+            || self.unreadable.contains_key(GAME_STATE)
+            || record != self.record
+        {
+            self.record = record;
+            self.change(GAME_STATE, Write::Record(record));
         }
     }
 
@@ -203,10 +223,9 @@ impl Plan {
             self.become_game();
         }
         // Up to 0.5.0, the backups of other public nodes had no attachment.
-        let has = |name| self.present.contains(name);
-        if !self.is_game && has(PRIVACY_UNKNOWN) && !has(NETWORK_KEYS) {
+        if !self.is_game && self.record.privacy.is_none() {
             self.remove(BACKUP_TARGET);
-            self.remove(PRIVACY_UNKNOWN);
+            self.store(Record { privacy: Some(Privacy::Public), ..self.record });
         }
     }
 

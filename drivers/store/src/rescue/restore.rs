@@ -17,11 +17,11 @@ use super::inspect::{Inspection, backed_up_genesis};
 use super::other_game::OtherGame;
 use super::plan::{self, Objection, Plan, Write};
 use super::source::KEY;
-use super::stale::Stale;
+use super::state::LIVE;
 use super::step::{Argument, Command, Purpose};
 use super::{
     Guide, Key, Message, Move, Notice, Problem, Refusal, RestoreSource, Restored, Restorer, Start,
-    elsewhere, highest_block, is_game, markers, set_aside, stored_addresses,
+    elsewhere, highest_block, is_game, privacy_problem, record_file, set_aside, stored_addresses,
 };
 use crate::Identity;
 use crate::backup::attachment::{Attachment, GROUP_LINK, NETWORK_KEYS};
@@ -159,7 +159,7 @@ impl Guide<'_> {
         let mut notice = self.notice(&self.advise(Key::Open(keypair))?, Some(&place));
         if notice.problem() == Some(Problem::Behind) {
             let start = Start { hosts: is_game(self.data_dir), accepts_loss: true };
-            notice.steps.push(if markers::is_privacy_unknown(self.data_dir) {
+            notice.steps.push(if privacy_problem(self.data_dir).is_some() {
                 let note = "The next command keeps this older state.".into();
                 self.privacy_steps(note, self.start_command(start, Some(&place)))
             } else {
@@ -169,10 +169,9 @@ impl Guide<'_> {
         notice.steps = Message::from(self.dial_note()).and(notice.steps);
         let directory = journal::directory(self.data_dir.directory());
         if is_game(self.data_dir)
-            && !markers::is_privacy_unknown(self.data_dir)
-            && let Some((stale, origin)) =
-                Stale::read(self.data_dir).zip(journal::origin(&directory)?)
-            && stale.needs_warning(highest_block(&directory, origin)?)
+            && privacy_problem(self.data_dir).is_none()
+            && let Some(origin) = journal::origin(&directory)?
+            && record_file::is_stale(self.data_dir, (highest_block(&directory, origin)?, LIVE))
         {
             notice.warnings.push(self.stale_files_warning());
         }
@@ -279,8 +278,8 @@ impl Run<'_> {
         let verbs = Verbs { moved: "moved", restored: "restored", took: "took" };
         let (mut report, mut other) = self.report(&inspection, plan, warnings, verbs)?;
         let Report { restored, warnings, summary, .. } = &mut report;
-        // With the marker, the next step says so.
-        if restored.is_privacy_unknown && !markers::is_privacy_unknown(guide.data_dir) {
+        // In a game, the next step says so.
+        if restored.is_privacy_unknown && privacy_problem(guide.data_dir).is_none() {
             warnings.push(guide.missing_files_warning());
         }
         if restored.effect.is_some() || !restored.files.is_empty() {

@@ -66,6 +66,8 @@ pub(super) enum Purpose {
     ReplaceIdentity,
     FindFiles,
     UsePrivateLink,
+    JoinAgain,
+    GiveUpPrivacy,
 
     // In the directory of another game.
     LeaveWrongGame,

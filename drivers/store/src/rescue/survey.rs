@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use super::facts::{Facts, Journal, Survey, Vacancy};
 use super::inspect::{attachments, first_intact, is_founder};
 use super::other_game::OtherGame;
-use super::{Move, Problem, Restorer, blocks, elsewhere, is_loss_accepted, merge, set_aside};
+use super::{Move, Problem, Restorer, blocks, elsewhere, is_loss_accepted, set_aside, state};
 use crate::backup::attachment::{BACKUP_TARGET, NETWORK_KEYS};
 use crate::backup::{self, Backup, BackupError, Catalog, Target, Unusable};
 use crate::files;
@@ -106,7 +106,7 @@ impl Restorer<'_> {
         survey.facts.journal = own;
         survey.is_founder = is_founder(genesis, peer);
         if let Some(keypair) = keypair
-            && !merge::has_key(&survey.facts.files)
+            && !state::has_key(&survey.facts.files)
         {
             let Facts { copies, uncompared, .. } = &mut survey.facts;
             for catalog in &catalogs {
@@ -122,7 +122,7 @@ impl Restorer<'_> {
                     }
                 }
             }
-            copies.retain(|(_, copy)| merge::has_key(copy));
+            copies.retain(|(_, copy)| state::has_key(&copy.files));
         }
 
         let symptom = survey.symptom();

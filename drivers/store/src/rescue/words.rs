@@ -167,10 +167,12 @@ impl fmt::Display for Purpose {
             Self::ReplacePassphrase => "If the passphrase is forgotten, use the recovery phrase",
             Self::ReplaceIdentity => "Without a copy, replace it from the recovery phrase with",
             Self::FindFiles => {
-                "To get its keys, link and nights back, name the folder with both the backups and \
-                 their `.files`"
+                "To get its keys, link and nights back, name the folder with its backups and any \
+                 `.files`"
             }
             Self::UsePrivateLink => "Or use any guest's copy of its last private link",
+            Self::JoinAgain => "Or ask a member for a new ticket",
+            Self::GiveUpPrivacy => "If its keys are lost for good, make the game public with",
             Self::LeaveWrongGame => "If this is not the game that you want, restore yours",
             Self::ImportOtherKey => {
                 "If that is the game that you want, enter its recovery phrase with"

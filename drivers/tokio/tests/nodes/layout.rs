@@ -25,6 +25,7 @@ fn manual_has_the_table() {
         let [saved, winner] = match row.saved {
             Saved::No => ["no", ""],
             Saved::Chain => ["yes", "longest chain"],
+            Saved::Attached(Rule::Record) => ["yes", "rewritten"],
             Saved::Attached(Rule::HighestKey) => ["yes", "newest key"],
             Saved::Attached(Rule::Union) => ["yes", "merged"],
             Saved::Attached(Rule::UnionIfNewer | Rule::Joined) => ["yes", "merged if behind"],

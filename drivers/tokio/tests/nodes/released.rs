@@ -170,7 +170,7 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
         let mut restore = command(&restored, &["backup", "restore", "--target"]);
         assert_eq!(json_of(restore.arg(target).envs(PASSPHRASE))["state_root"], backup_root);
         // It stands for `host --public`, which would also begin a night.
-        let _ = std::fs::remove_file(restored.join("privacy-unknown"));
+        let _ = std::fs::remove_file(restored.join("game-state"));
         // A restored validator does not vote, so its state stays that of the backup.
         let node = start(&restored, &["--listen", "off"]);
         assert_balances(&restored, backup_balances);

@@ -3,6 +3,9 @@
 //! The core, the journal and both backup schedules are the real ones, on a real disk, but this file
 //! drives them with a simulated clock. The restores and starts run the real program. `YEAR_DAYS`
 //! shortens the year. With `YEAR_DIRECTORY`, the files stay there, and a later run continues them.
+//!
+//! Pruning leaves one of an hour's backups after two days, and no backup needs another. So the
+//! schedules use their real interval only in nights, and in the days before a measurement.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -34,6 +37,8 @@ use crate::support::resident_kilobytes;
 
 const DAY: u64 = 24 * 60 * 60;
 const MONTH_DAYS: u64 = 30;
+/// The days before a measurement on which no backup is left out. They hold all that are not thinned.
+const DENSE_DAYS: u64 = 3;
 const GUESTS: u8 = 8;
 /// A night has this many rolls, at this interval: three hours.
 const ROLLS: u64 = 240;
@@ -57,6 +62,8 @@ struct Host {
     now: Time,
     /// The next second at which the node is told the time.
     clock_due: u64,
+    /// The shortest time between two backups to a target, in seconds.
+    backup_pause: u64,
 }
 
 /// The backups to one target.
@@ -67,7 +74,7 @@ struct Job {
 }
 
 #[test]
-#[ignore = "takes hours; `.ci/long year` runs it"]
+#[ignore = "takes an hour; `.ci/long year` runs it"]
 fn backups_of_a_year_stay_small_and_restore() {
     let days: u64 = std::env::var("YEAR_DAYS").map_or(365, |days| days.parse().unwrap());
     assert!(days >= 2, "set YEAR_DAYS to 2 or more, for a night and an idle day");
@@ -81,39 +88,30 @@ fn backups_of_a_year_stay_small_and_restore() {
     let first_day = host.seconds() / DAY + 1;
     assert!(first_day < days, "the host has already lived for {days} days");
     let mut known: BTreeSet<_> = host.backups().map(|(path, _)| path).collect();
-    let (mut written, mut idle_written, mut idle_days) = (0, 0, 0);
     let began = Instant::now();
     for day in first_day..=days {
-        let has_night = day % 7 == 1;
-        if has_night {
+        let is_before = |end: u64| (day..day + DENSE_DAYS).contains(&end);
+        let pause = if [1, MONTH_DAYS, days].into_iter().any(is_before) { 0 } else { 60 * 60 };
+        if day % 7 == 1 {
             host.run_until((day - 1) * DAY + 60 * 60);
             host = host.restart();
             host.play_night();
         }
+        host.backup_pause = pause;
         host.run_until(day * DAY);
         // No backup is pruned on the day on which it was written.
         let new = host.backups().filter(|(path, _)| known.insert(path.clone()));
-        let bytes: u64 = new.map(|(_, bytes)| bytes).sum();
-        written += bytes;
-        if !has_night {
-            idle_written += bytes;
-            idle_days += 1;
-        }
-        if day == first_day || day % MONTH_DAYS == 0 || day == days {
-            host.print_sizes(day, began.elapsed());
+        let written = new.map(|(_, bytes)| bytes).sum();
+        if [1, MONTH_DAYS, days].contains(&day) {
+            host.print_sizes(day, began.elapsed(), written);
+        } else if day % MONTH_DAYS == 0 {
+            println!("day {day} ({:.0?})", began.elapsed());
         }
         if day == MONTH_DAYS || day == days {
             host = host.restart();
             host.restore_and_start(&directory.join("restored"));
         }
     }
-    let idle_day = idle_written / idle_days;
-    println!(
-        "backups written per day to both targets, from day {first_day}: {} when idle, {} with \
-         the nights",
-        megabytes(idle_day),
-        megabytes(written / (days + 1 - first_day))
-    );
     for folder in [host.folder.clone(), host.data_dir.game_backups()] {
         // The recent backups take the same space at any age of the chain.
         let journal_of_a_year = total(&host.journal_directory()) * 365 / days;
@@ -182,6 +180,7 @@ impl Host {
             jobs,
             now,
             clock_due: 0,
+            backup_pause: 0,
         };
         host.expedite_backups();
         host
@@ -300,7 +299,9 @@ impl Host {
         for job in self.jobs.iter_mut().filter(|job| job.due <= seconds) {
             let run = job.schedule.run(subject, &job.target, unix_ms / 1000, |_| {}).unwrap();
             assert_eq!(run.problem, None);
-            job.due = seconds + run.wait.as_secs();
+            // A short wait means that history is left to write.
+            let wait = run.wait.as_secs();
+            job.due = seconds + if wait < 60 { wait } else { wait.max(self.backup_pause) };
         }
     }
 
@@ -364,17 +365,18 @@ impl Host {
         fs::remove_dir_all(new).unwrap();
     }
 
-    fn print_sizes(&self, day: u64, elapsed: Duration) {
+    fn print_sizes(&self, day: u64, elapsed: Duration, written: u64) {
         let describe = |folder: &Path| {
             format!("{} in {} files", megabytes(total(folder)), sizes(folder).len())
         };
         println!(
             "day {day} ({elapsed:.0?}): {} blocks, journal {}, backups {}, game-backups {}; \
-             `backup create` takes {:.0?}",
+             {} written to both that day; `backup create` takes {:.0?}",
             self.node.header().height,
             megabytes(total(&self.journal_directory())),
             describe(&self.folder),
             describe(&self.data_dir.game_backups()),
+            megabytes(written),
             self.time_backup(),
         );
     }
@@ -389,7 +391,7 @@ impl Host {
             fs::remove_file(self.folder.join(created["name"].as_str().unwrap())).unwrap();
             elapsed
         };
-        (0..5).map(run).min().unwrap()
+        (0..20).map(run).min().unwrap()
     }
 
     /// Returns the files of both targets, with their sizes.

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 use std::slice::from_ref;
 
-use super::{Game, Machine, contents, days, scratch};
+use super::{Game, Machine, contents, days, guide, scratch};
 use crate::backup::{Backup, Directory, attachment_name};
 use crate::data_dir::DataDir;
 use crate::files::quota::{CHANGES, FREE};
-use crate::rescue::{Restorer, Staging};
+use crate::rescue::{Privacy, Restorer, Staging, Start, record_start};
 
 mod overdue;
 
@@ -141,6 +141,25 @@ fn doubt_about_privacy_survives_an_interrupted_restore() {
         is_killed && !has_journal
     };
     assert!((0..).take_while(is_killed).count() > 5);
+}
+
+#[test]
+fn private_game_that_has_lost_its_keys_and_backups_starts_only_if_declared_public() {
+    let game = Game::at_height(3);
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    data_dir.keep_keys(&super::plans::keys(1)).unwrap();
+    game.put(&["group-link"], "link\n");
+    record_start(data_dir).unwrap();
+    data_dir.remove("network-keys").unwrap();
+    let start = |hosts, declared| {
+        guide(data_dir, game.now).start(keypair, Start { hosts, accepts_loss: false }, declared)
+    };
+    for hosts in [true, false] {
+        let refusal = start(hosts, None).unwrap_err().to_string();
+        assert!(refusal.contains("is private, but its network keys are missing"), "{refusal}");
+    }
+    start(true, Some(Privacy::Public)).unwrap();
+    start(true, None).unwrap();
 }
 
 #[test]

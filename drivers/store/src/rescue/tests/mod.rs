@@ -529,8 +529,8 @@ fn unreadable_network_keys_never_make_a_game_public() {
     assert!(text.to_string().contains("keys cannot be read"), "{text}");
     assert_eq!(game.advice().remedy, Remedy::Restore(None));
 
-    // The restore is killed once it has moved the file.
-    let before = files::quota::CHANGES.replace(Some(1));
+    // The restore is killed once it has written the record, and moved the file.
+    let before = files::quota::CHANGES.replace(Some(3));
     assert!(guide.restore(keypair, Request::default()).is_err());
     files::quota::CHANGES.set(before);
     files::quota::FREE.set(usize::MAX);

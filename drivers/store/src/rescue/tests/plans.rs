@@ -10,6 +10,7 @@ use crate::rescue::facts::{
     Basis, Facts, Journal, Occupant, Options, Role, Survey, Unreadable, Vacancy,
 };
 use crate::rescue::plan::{Write, objection, plan};
+use crate::rescue::state::{GameState, Gap, LIVE, Record};
 use crate::rescue::{Effect, Move, Problem, Start};
 
 const HOST: Role = Role { validators: Some(1), hosts: true };
@@ -34,26 +35,27 @@ pub(super) fn keys(version: u32) -> Vec<u8> {
 
 /// An empty directory, and a backup of a private game at block 9.
 fn lost() -> Facts {
-    let copy = ((Height(9), 100), files("network-keys=1 nights=9 peers=9"));
+    let date = (Height(9), 100);
+    let copy = GameState::of_backup(files("network-keys=1 nights=9 peers=9"), date);
     Facts {
         genesis: b"G".into(),
         journal: Journal { problem: Some(Problem::Missing), ..Journal::default() },
         effect: Some(Effect { height: Height(9), role: HOST, ..Effect::default() }),
         basis: Some(Basis {
-            rank: copy.0,
-            files: Some(copy.clone()),
+            date,
+            state: Some(copy.clone()),
             is_fork: false,
             hosts: true,
             target: Some("/usb".into()),
         }),
-        copies: vec![copy],
+        copies: vec![(date, copy)],
         ..Facts::default()
     }
 }
 
 /// The same backup without its `.files`.
 fn bare() -> Facts {
-    let basis = lost().basis.map(|basis| Basis { files: None, ..basis });
+    let basis = lost().basis.map(|basis| Basis { state: None, ..basis });
     Facts { basis, copies: Vec::new(), ..lost() }
 }
 
@@ -78,6 +80,22 @@ fn intact() -> Facts {
     current("network-keys=1 nights=own peers=own")
 }
 
+/// A directory of 0.8.0 that was restored without `.files`, which the backup now has.
+fn in_doubt() -> Facts {
+    let overdue = lost().copies.pop().map(|(_, copy)| copy);
+    Facts { overdue, ..current("privacy-unknown= nights=own peers=own") }
+}
+
+fn stale(files: u64, blocks: u64) -> Record {
+    let gap = Gap { after: (Height(files), LIVE), until: (Height(blocks), 100) };
+    Record { privacy: None, restored: Some(gap.after), gap: Some(gap) }
+}
+
+fn recorded(record: Record, mut facts: Facts) -> Facts {
+    facts.files.0.insert("game-state".into(), record.encode());
+    facts
+}
+
 fn with_journal(problem: Option<Problem>, voteless: Option<Role>, mut facts: Facts) -> Facts {
     (facts.journal.problem, facts.journal.voteless) = (problem, voteless);
     facts
@@ -95,7 +113,12 @@ fn outcome(facts: &Facts, options: &Options) -> String {
         Write::SetAside { keeps_key: true, .. } => "set aside but keep key".into(),
         Write::SetAside { keeps_key: false, .. } => "set aside".into(),
         Write::Identity(_) => "identity".into(),
-        Write::File(name, _) if name == "stale-files" => name.clone(),
+        Write::Record(Record { privacy, restored, gap }) => {
+            let privacy = privacy.map_or("Unknown".into(), |it| format!("{it:?}"));
+            let date = restored.map(|(height, _)| format!(" at {height}")).unwrap_or_default();
+            let gap = gap.map(|gap| format!(" lacks {}", gap.until.0)).unwrap_or_default();
+            format!("[{privacy}{date}{gap}]")
+        }
         Write::File(name, content) => match (1..3).find(|version| keys(*version) == *content) {
             Some(version) => format!("{name}={version}"),
             None => format!("{name}={}", String::from_utf8_lossy(content).trim_end()),
@@ -125,37 +148,50 @@ fn directory_and_backups_determine_the_writes_and_their_order() {
         (
             "new computer",
             lost(),
-            "network-keys=1, nights=9, genesis=G, peers=9, game-backups, journal, accept loss",
+            "[Private at 0], network-keys=1, nights=9, genesis=G, peers=9, [Private at 9], \
+             game-backups, journal, accept loss",
         ),
         ("nothing is wrong", intact(), ""),
-        ("missing files return", current("nights=own"), "network-keys=1, peers=9"),
+        ("missing files return", current("nights=own"), "[Private], network-keys=1, peers=9"),
         ("damaged genesis", Facts { is_genesis_intact: false, ..intact() }, "genesis=G"),
         (
             "an old copy keeps only its newer key",
             game(5, "network-keys=2 nights=own peers=own"),
-            "nights=9, peers=9, journal, accept loss",
+            "[Private], nights=9, peers=9, [Private at 9], journal, accept loss",
         ),
         ("files as new as the backup", game(9, old), "journal, accept loss"),
         (
             "files of another branch",
             Facts { basis: fork, ..game(12, old) },
-            "nights=9, peers=9, journal, accept loss",
+            "[Private], nights=9, peers=9, [Private at 9], journal, accept loss",
         ),
-        ("settings of unknown age", game(0, old), "nights=9, journal, accept loss"),
         (
-            "settings from an earlier backup",
-            Facts { files_origin: Some((Height(9), 99)), ..game(0, old) },
-            "nights=9, peers=9, journal, accept loss",
+            "settings of unknown age",
+            game(0, old),
+            "[Private], nights=9, [Private at 9], journal, accept loss",
+        ),
+        (
+            "settings of a restore that was killed before its blocks",
+            recorded(
+                Record { restored: Some((Height(12), 200)), ..Record::default() },
+                game(0, old),
+            ),
+            "[Private at 0], nights=9, peers=9, [Private at 9], journal, accept loss",
+        ),
+        (
+            "settings beside blocks that came without their own",
+            recorded(stale(5, 9), game(9, old)),
+            "nights=9, peers=9, [Private at 9], journal, accept loss",
         ),
         (
             "a bot has the newest key",
             current("network-keys=1 nights=own peers=own bots/1/network-keys=2"),
-            "network-keys=2",
+            "[Private], network-keys=2",
         ),
         (
             "a game's backups without files",
             bare(),
-            "stale-files, privacy-unknown=, game-backups.other=/usb, genesis=G, game-backups, \
+            "[Unknown at 0 lacks 9], game-backups.other=/usb, genesis=G, game-backups, \
              journal, accept loss",
         ),
         (
@@ -165,13 +201,13 @@ fn directory_and_backups_determine_the_writes_and_their_order() {
                 basis: bare().basis.map(|basis| Basis { hosts: false, ..basis }),
                 ..bare()
             },
-            "stale-files, privacy-unknown=, game-backups.other=/usb, genesis=G, journal, \
-             remove game-backups.other, remove privacy-unknown",
+            "[Unknown at 0 lacks 9], game-backups.other=/usb, genesis=G, journal, \
+             remove game-backups.other, [Public at 0 lacks 9]",
         ),
         (
-            "the files turn up",
-            current("privacy-unknown= nights=own peers=own"),
-            "network-keys=1, remove privacy-unknown",
+            "the files turn up in a directory of 0.8.0",
+            in_doubt(),
+            "[Private at 0 lacks 9], network-keys=1, nights=9, peers=9, [Private at 9]",
         ),
         ("a repair keeps the votes", Facts { effect: repair(true), ..intact() }, "journal"),
         ("or loses them", Facts { effect: repair(false), ..intact() }, "journal, accept loss"),
@@ -183,19 +219,19 @@ fn directory_and_backups_determine_the_writes_and_their_order() {
         (
             "unreadable keys",
             unreadable("network-keys", intact()),
-            "keep network-keys, network-keys=1",
+            "[Private], keep network-keys, network-keys=1",
         ),
         (
             "unreadable genesis",
             unreadable("genesis", Facts { is_genesis_intact: false, ..intact() }),
             "keep genesis, genesis=G",
         ),
-        ("unreadable record", unreadable("stale-files", intact()), ""),
+        ("unreadable record", unreadable("game-state", intact()), ""),
         ("an unreadable file that stays", unreadable("port", intact()), ""),
         (
             "a bot's unreadable keys prove nothing",
             unreadable("bots/1/network-keys", Facts { copies: Vec::new(), ..current("") }),
-            "privacy-unknown=",
+            "[Unknown]",
         ),
     ];
     for (name, facts, expected) in cases {
@@ -228,13 +264,13 @@ fn options_add_writes_or_objections() {
             "a link replaces the files",
             bare(),
             Options { link: Some(files("network-keys=2")), ..none() },
-            "network-keys=2, stale-files, genesis=G, game-backups, journal, accept loss".into(),
+            "[Private at 0], network-keys=2, [Private at 0 lacks 9], genesis=G, game-backups, journal, accept loss".into(),
         ),
         (
             "a guessed target may be absent",
-            current("privacy-unknown= nights=own peers=own"),
+            in_doubt(),
             Options { target: Some("/disk".into()), ..none() },
-            "network-keys=1, remove privacy-unknown, follow /disk".into(),
+            format!("{}, follow /disk", outcome(&in_doubt(), &none())),
         ),
         ("taking back", intact(), take_back(), "forget votes and take back".into()),
         ("with new blocks", lost(), take_back(), format!("{whole}, take back")),
@@ -248,7 +284,7 @@ fn options_add_writes_or_objections() {
             "without any blocks, only files return",
             with_journal(Some(Problem::Missing), None, current("nights=own peers=own")),
             Options { takes_back: true, ..identity() },
-            "network-keys=1".into(),
+            "[Private], network-keys=1".into(),
         ),
         ("friends", lost(), friends(), format!("{whole}, copy host-rules.json, copy host-options")),
         (
@@ -329,9 +365,11 @@ fn planning_has_no_access_to_a_disk() {
         include_str!("../facts.rs"),
         include_str!("../plan.rs"),
         include_str!("../merge.rs"),
+        include_str!("../state.rs"),
+        include_str!("../released.rs"),
         include_str!("../advice.rs"),
     ];
-    let handles = ["DataDir", "Target", "Catalog", "Restorer", "Inspection", "Stale::read"];
+    let handles = ["DataDir", "Target", "Catalog", "Restorer", "Inspection", "record_file"];
     let calls = ["fs::", "files::", "journal::", "markers::", ".exists(", ".is_file(", ".is_dir("];
     for line in sources.iter().flat_map(|source| source.lines()) {
         let is_comment = line.trim_start().starts_with("//");

@@ -1,16 +1,16 @@
-//! The file `nights`, which holds the [`Director`]: the line [`HEADER`], and then JSON. The results
-//! of older nights move to `nights.earlier`, one per line.
+//! The file `nights`, which holds the [`Director`]. The results of older nights move to
+//! `nights.earlier`, one per line.
 
 use std::io::ErrorKind;
 
 use anyhow::Context as _;
 use bitcraps_host::data_dir::layout::{EARLIER_NIGHTS, RECOVERED_NIGHTS};
+use bitcraps_host::nights_file::{decode, encode};
 use bitcraps_host::user_file;
 use bitcraps_protocol::night::director::Director;
 use bitcraps_tokio::data_dir::DataDir;
 
 const FILE: &str = "nights";
-const HEADER: &str = "bitcraps nights 1";
 /// The size limit. A hundred nights with the most players take 5 MB.
 const MAX_BYTES: usize = 8 << 20;
 /// The number of earlier nights in the file, which is written after every roll.
@@ -33,7 +33,7 @@ pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
 /// Returns the state with the latest nights' results, or the default if there is no file.
 pub(crate) fn load_recent(data_dir: &DataDir) -> anyhow::Result<Director> {
     let mut director = read(data_dir, FILE)?;
-    // The main file has these results too once `host` has stored it.
+    // Stored by 0.6.0 to 0.8.0. The main file has these results too once `host` has stored it.
     if let Ok(lost) = read(data_dir, RECOVERED_NIGHTS)
         && lost != Director::default()
     {
@@ -76,15 +76,6 @@ fn read_earlier(data_dir: &DataDir) -> anyhow::Result<Vec<u8>> {
     }
 }
 
-pub(super) fn encode(director: &Director) -> String {
-    format!("{HEADER}\n{}\n", serde_json::to_string(director).expect("the state is plain data"))
-}
-
-pub(super) fn decode(text: &str) -> Option<Director> {
-    let (_, json) = text.split_once('\n').filter(|(header, _)| header.trim_end() == HEADER)?;
-    serde_json::from_str(json).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -112,14 +103,5 @@ mod tests {
         assert_eq!(nights(load_recent(&data_dir).unwrap()), Vec::from_iter(30..=130));
         assert_eq!(nights(load(&data_dir).unwrap()), Vec::from_iter(1..=130));
         assert_eq!(data_dir.read(EARLIER_NIGHTS).unwrap().unwrap().lines().count(), 29);
-    }
-
-    /// The core's tests have the golden JSON.
-    #[test]
-    fn header_names_the_version() {
-        let file = encode(&Director::default());
-        assert!(file.starts_with("bitcraps nights 1\n{") && file.ends_with("}\n"), "{file}");
-        assert_eq!(decode(&file), Some(Director::default()));
-        assert_eq!(decode(&file.replace("nights 1", "nights 2")), None);
     }
 }

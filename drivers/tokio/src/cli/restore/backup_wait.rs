@@ -7,7 +7,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use bitcraps_host::backup::{self, Directory, location};
+use bitcraps_host::backup::{self, Directory, Target as _, location};
 use bitcraps_tokio::backup::{Backups, FINAL_TIMEOUT};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
@@ -53,10 +53,19 @@ pub(crate) fn comparing<T>(config: &Settings, compare: impl FnOnce() -> T) -> T 
 
 /// Waits until the directory `place` responds, and names it if that lasts. A bucket has timeouts.
 pub(crate) fn reach(place: &str) {
+    wait_for(place, |folder| backup::list(folder));
+}
+
+/// Like [`reach`], for a command that opens few of its files, however many it has.
+pub(crate) fn reach_names(place: &str) {
+    wait_for(place, Directory::list_names);
+}
+
+fn wait_for<T>(place: &str, list: impl FnOnce(&Directory) -> T) {
     if !place.contains("://") {
         let _is_running = name_if_slow("listing", place.to_owned());
         // The command that follows reports any error.
-        let _ = backup::list(&Directory::new(Path::new(place)));
+        list(&Directory::new(Path::new(place)));
     }
 }
 

@@ -1,8 +1,10 @@
 //! The `.files` that turn up after a restore has used their blocks.
 
+use serde_json::json;
+
 use super::*;
-use crate::rescue::tests::guide;
-use crate::rescue::{Refusal, Restored, keep_settings};
+use crate::nights_file;
+use crate::rescue::{Refusal, Restored};
 
 const SETTINGS: [&str; 3] = ["group-terms", "peers", "game-backups.other"];
 
@@ -14,12 +16,16 @@ struct OldCopy {
 
 impl OldCopy {
     fn new() -> Self {
+        Self::with_nights(|height| height.to_string())
+    }
+
+    fn with_nights(nights: impl Fn(u64) -> String) -> Self {
         let mut game = Game::of_earlier_release(5);
         let journal = game.machine.journal();
         let old = contents(&journal);
         let close_night = |game: &Game, height| {
             game.put(&SETTINGS, &format!("{height}"));
-            game.put(&["nights"], &format!("{height}"));
+            game.put(&["nights"], &nights(height));
             game.put(&["key-copies", "group-link"], &format!("header\nann\n{height}\n"));
         };
         let backups = [7, 9].map(|height| {
@@ -71,37 +77,41 @@ impl OldCopy {
 }
 
 #[test]
-fn each_newer_copy_replaces_the_files_but_keeps_edits() {
+fn each_newer_copy_replaces_the_files() {
     let copy = OldCopy::restored();
-    copy.game.put(&["peers"], "edited");
-    copy.game.put(&["game-backups.other"], "");
-    copy.game.put(&["key-copies"], "header\n5\n");
     assert!(copy.restore().are_files_stale);
     copy.find_files(7);
     assert!(copy.restore().are_files_stale);
-    assert_eq!(copy.texts(), "7 7 edited ");
+    assert_eq!(copy.texts(), "7 7 7 7");
     copy.find_files(9);
     let Machine { genesis, keypair, .. } = &copy.game.machine;
     let planned = copy.game.restorer().prepare(genesis, keypair).unwrap().1.restored.files;
-    assert_eq!(copy.texts(), "7 7 edited ");
+    assert_eq!(copy.texts(), "7 7 7 7");
     let restored = copy.restore();
     assert_eq!((restored.files, restored.are_files_stale), (planned, false));
-    assert_eq!(copy.texts(), "9 9 edited ");
-    assert_eq!(copy.game.text("key-copies"), "header\n5\n7\n9\n");
-    assert!(!copy.has("stale-files"));
+    assert_eq!(copy.texts(), "9 9 9 9");
+    assert_eq!(copy.game.text("key-copies"), "header\nann\n5\n7\n9\n");
 }
 
 #[test]
 fn game_that_has_continued_keeps_its_settings_and_recovers_its_nights() {
-    let mut copy = OldCopy::restored();
+    let nights = |starts: &[u64]| {
+        let night = |at: &u64| json!({"started_ms": at, "bettors": [], "closed": null});
+        let (tonight, earlier) = starts.split_last().unwrap();
+        let earlier = Vec::from_iter(earlier.iter().map(night));
+        let state = json!({"earlier": earlier, "tonight": {"results": night(tonight)}});
+        nights_file::encode(&serde_json::from_value(state).unwrap())
+    };
+    let mut copy = OldCopy::with_nights(|height| nights(&Vec::from_iter(5..=height)));
+    copy.restore();
     copy.game.play_to(12);
-    copy.game.put(&["nights"], "12");
+    copy.game.put(&["nights"], &nights(&[5, 12]));
     copy.game.back_up();
     assert!(!copy.restore().are_files_stale);
     copy.find_files(9);
     copy.restore();
-    assert_eq!(copy.texts(), "12 5 5 5");
-    assert_eq!(copy.game.text("nights.recovered"), "9");
+    assert_eq!(copy.texts(), format!("{} 5 5 5", nights(&[5, 6, 7, 8, 9, 12])));
+    assert!(copy.restore().files.is_empty());
     for name in ["key-copies", "group-link"] {
         assert_eq!(copy.game.text(name), "header\nann\n5\n9\n");
     }
@@ -148,7 +158,7 @@ fn backup_of_the_stale_files_does_not_hide_the_overdue_ones() {
 #[test]
 fn record_of_an_earlier_restore_does_not_hide_later_files() {
     let mut copy = OldCopy::restored();
-    keep_settings(&copy.game.machine.data_dir).unwrap();
+    record_start(&copy.game.machine.data_dir).unwrap();
     copy.game.play_to(12);
     copy.game.put(&["nights", "group-terms"], "12");
     let last = copy.game.back_up_fully();
@@ -168,7 +178,7 @@ fn record_of_an_earlier_restore_does_not_hide_later_files() {
     assert_eq!(["nights", "group-terms"].map(text), ["12"; 2]);
 
     copy.find_files(9);
-    assert!(restorer.restore(genesis, keypair).unwrap().files.is_empty());
+    assert_eq!(restorer.restore(genesis, keypair).unwrap().files, ["group-link", "key-copies"]);
 }
 
 #[test]
@@ -235,7 +245,7 @@ fn repetition_completes_a_restore_that_is_killed_at_any_step() {
             is_killed
         });
         assert_eq!(copy.texts(), "9 9 9 9", "after {changes} changes");
-        assert!(!copy.has("stale-files") && !copy.has("nights.recovered"));
+        assert!(copy.game.text("game-state").contains(r#""gap":null"#), "after {changes} changes");
         kills.contains(&true)
     };
     assert!((0..).take_while(is_killed).count() > 5);
@@ -259,6 +269,24 @@ fn backup_restore_warns_until_it_finds_the_files() {
 #[test]
 fn record_has_the_documented_format() {
     let copy = OldCopy::restored();
-    let golden = include_str!("stale-files-1.golden");
-    assert_eq!(copy.game.text("stale-files"), golden);
+    assert_eq!(copy.game.text("game-state"), include_str!("game-state-1.golden"));
+}
+
+#[test]
+fn marker_of_release_0_8_is_imported_by_a_restore_and_by_a_start() {
+    for starts_first in [false, true] {
+        let copy = OldCopy::restored();
+        let data_dir = &copy.game.machine.data_dir;
+        data_dir.remove("game-state").unwrap();
+        copy.game.put(&["stale-files"], include_str!("stale-files-1.golden"));
+        assert!(copy.restore().are_files_stale);
+        if starts_first {
+            record_start(data_dir).unwrap();
+            assert!(!copy.has("stale-files"));
+        }
+        copy.find_files(9);
+        assert!(!copy.restore().are_files_stale && !copy.has("stale-files"));
+        assert_eq!(copy.texts(), if starts_first { "5 5 5 5" } else { "9 9 9 9" });
+        assert_eq!(copy.game.text("key-copies"), "header\nann\n5\n9\n");
+    }
 }

@@ -74,12 +74,12 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
                 None => config.backup_location(),
             };
             if let Some(location) = &location {
-                backup_wait::reach(&location.directory().to_string_lossy());
+                backup_wait::reach_names(&location.directory().to_string_lossy());
             }
             if let Some(Concern { reason, next }) = location.and_then(|found| found.absence()) {
                 return Err(Usage(format!("{reason}; {next}")).into());
             }
-            create(config, &*target_of(config, &target)?, full, dry_run, output)
+            create(config, &*open_target(config, &target)?, full, dry_run, output)
         }
         Command::List { target } => listing::list(&data_dir, &*target_of(config, &target)?, output),
         Command::Verify { target, name } => {
@@ -221,9 +221,14 @@ pub(crate) fn warn_of_target(config: &Settings, flag: Option<&str>) {
 }
 
 fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
+    place.target.clone().or_else(|| config.backup_target()).inspect(|it| backup_wait::reach(it));
+    open_target(config, place)
+}
+
+fn open_target(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
     let given = place.target.as_deref();
     let own = config.backup_target();
-    let place = given.or(own.as_deref()).inspect(|it| backup_wait::reach(it));
+    let place = given.or(own.as_deref());
     warn_of_target(config, given);
     let of_game = DataDir::new(&config.data_dir.value).game_backups();
     if place.is_none() && of_game.exists() {

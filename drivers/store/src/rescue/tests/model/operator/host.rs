@@ -123,8 +123,9 @@ impl Host {
         // With the flag, the host would choose an older journal or a new start on purpose.
         let accepts_loss = night.accepts_loss && best.has_blocks() && !best.is_behind();
         self.night = Night { accepts_loss, ..night };
-        // Nothing can tell a directory that has lost only its keys from that of a public game.
-        let looks_public = self.program.home().join("group-link").exists() && !best.has_key();
+        // Nothing can tell a directory that has lost its keys and its record from a public game's.
+        let has = |name| self.program.home().join(name).exists();
+        let looks_public = has("group-link") && !has("game-state") && !best.has_key();
         let started = self.follow_advice(&mut best);
 
         let old = self.program.oracle.copies(&self.old_disk);
@@ -306,10 +307,10 @@ impl Host {
             | ReplacePassphrase | ReplaceIdentity | SetGameAside | ImportElsewhere
             | UseImportedKey | RepeatImport | TakeBackExport | TakeBackImport
             | NameLaterBackups | GiveUpLaterNights => true,
-            BeginNewGame | BeginNewGameWithOptions | GiveUpChips => false,
-            PlayWithBots | JoinFriends | SetUpValidators | RejoinAsGuest | KeepOlderState
-            | ChooseBranch(..) | ThenRestore | AskFriend | FetchFromPeers | SetJournalAside
-            | PreviewOtherBranch | SwitchBranch => false,
+            BeginNewGame | BeginNewGameWithOptions | GiveUpChips | GiveUpPrivacy => false,
+            PlayWithBots | JoinFriends | JoinAgain | SetUpValidators | RejoinAsGuest
+            | KeepOlderState | ChooseBranch(..) | ThenRestore | AskFriend | FetchFromPeers
+            | SetJournalAside | PreviewOtherBranch | SwitchBranch => false,
         }
     }
 

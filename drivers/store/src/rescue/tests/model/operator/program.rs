@@ -26,7 +26,8 @@ use crate::rescue::tests::machine::{Machine, START_SECONDS};
 use crate::rescue::tests::{contents, guide};
 use crate::rescue::{
     ExistingKey, Guide, ImportError, Key, Message, Move, Privacy, Refusal, Request, RestoreSource,
-    Restorer, Staging, Start, is_game, is_loss_accepted, is_privacy_unknown, remember_target,
+    Restorer, Staging, Start, is_game, is_loss_accepted, privacy_problem, record_start,
+    remember_target,
 };
 use crate::{Identity, files};
 
@@ -208,7 +209,7 @@ impl Program {
         let is_public = command.options.iter().any(|option| option == "--public");
         let declared = is_private.then_some(Privacy::Private);
         let declared = declared.or(is_public.then_some(Privacy::Public));
-        let was_in_doubt = data_dir.has_genesis() && is_privacy_unknown(data_dir);
+        let was_in_doubt = data_dir.has_genesis() && privacy_problem(data_dir).is_some();
         self.note("start of a game of unknown privacy", was_in_doubt && !is_public);
         let warnings = if applies { guide.start(&keypair, start, declared)? } else { Vec::new() };
         assert!(!was_in_doubt || is_public, "a game of unknown privacy starts");
@@ -219,6 +220,8 @@ impl Program {
         } else if self.has_game() {
             // An old copy may sign a view again; the simulator checks the core's defence.
             self.machine.signed.clear();
+            assert_eq!(privacy_problem(data_dir), None, "the preflight refuses the start");
+            record_start(data_dir).unwrap();
             let accepts_loss = start.accepts_loss || start.hosts && is_loss_accepted(data_dir);
             if self.machine.play(0, accepts_loss) && start.hosts {
                 begin_hosting(data_dir);
@@ -262,6 +265,7 @@ impl Program {
             data_dir.adopt_key(network_key(1, 8)).unwrap();
         }
         let mut other = Machine::found(data_dir.clone(), &self.now.to_string(), keypair);
+        record_start(data_dir).unwrap();
         backup.iter().for_each(|place| remember_target(data_dir, place).unwrap());
         if other.play(self.has_early_guest.into(), accepts_loss) {
             other.host_game();
