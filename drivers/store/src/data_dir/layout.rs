@@ -5,6 +5,7 @@ pub(crate) const NETWORK_KEYS: &str = "network-keys";
 /// The place to which a restore moves those keys if it cannot read them.
 pub(crate) const UNREADABLE_KEYS: &str = "network-keys.1.unreadable";
 pub(crate) const GROUP_LINK: &str = "group-link";
+pub(crate) const KEY_COPIES: &str = "key-copies";
 pub(crate) const NIGHTS: &str = "nights";
 /// Stored by 0.6.0 to 0.8.0: a copy of `nights` that turned up after the game had continued.
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
@@ -14,7 +15,7 @@ pub const EARLIER_NIGHTS: &str = "nights.earlier";
 pub const NIGHT_RECORDS: &str = "night-records";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
 /// The privacy and the date of the attached files.
-pub(crate) const GAME_STATE: &str = "game-state";
+pub const GAME_STATE: &str = "game-state";
 /// Stored by 0.6.0 to 0.8.0: a restore has found no `.files`.
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
 /// Stored by 0.7.0 and 0.8.0: a restore has found only older ones.
@@ -36,7 +37,7 @@ pub const TABLE: &[Row] = &[
     Row::network(&["genesis"]).chain().archived(),
     Row::network(&["journal"]).chain(),
     Row::network(&[GROUP_LINK, "invitations"]).secret().attached(Rule::Union).archived(),
-    Row::node(&["key-copies"]).secret().attached(Rule::UnionIfNewer).archived(),
+    Row::node(&[KEY_COPIES]).secret().attached(Rule::UnionIfNewer).archived(),
     Row::node(&["key-copies.off"]).attached(Rule::Optional).archived(),
     Row::network(&["bots/*/identity"]).secret().attached(Rule::Own).archived(),
     Row::network(&[NIGHTS]).attached(Rule::WithBlocks).archived(),

@@ -43,6 +43,12 @@ pub enum Problem {
          restore from backups without their `.files`"
     )]
     PrivacyUnknown,
+    /// The same, because the file that would show it cannot be used.
+    #[error(
+        "the file `game-state` is damaged or unreadable, so the network may be private. If it is \
+         public, delete that file"
+    )]
+    UnreadableState,
     /// The key has been used, but there is no journal.
     #[error("the game's journal is missing")]
     Missing,
@@ -123,6 +129,7 @@ impl Advice {
             | Problem::NoGenesis
             | Problem::NoKeys
             | Problem::PrivacyUnknown
+            | Problem::UnreadableState
             | Problem::Damaged => true,
             Problem::Behind => needs_blocks && !start.accepts_loss,
             Problem::Missing | Problem::Empty if can_restore => needs_blocks,

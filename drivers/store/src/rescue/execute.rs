@@ -53,7 +53,7 @@ impl Inspection<'_> {
                         .map_err(BackupError::at(place, "create"))?;
                 }
                 Write::Identity(from) => set_aside::copy_identity(from, data_dir)?,
-                Write::Record(record) => record_file::write(data_dir, *record)?,
+                Write::Record(record) => record_file::write(data_dir, record)?,
                 Write::File(name, content) => write_file(&home.join(name), content)?,
                 Write::Keep(name, Unreadable { aside, .. }) => {
                     files::rename(home.join(name), aside)

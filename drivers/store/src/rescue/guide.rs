@@ -165,7 +165,9 @@ impl Guide<'_> {
                  check their permissions before you restore them."
                     .into()
             }
-            (Problem::PrivacyUnknown, ..) => format!("{problem}.").into(),
+            (Problem::PrivacyUnknown | Problem::UnreadableState, ..) => {
+                format!("{problem}.").into()
+            }
             (Problem::NoNetwork | Problem::NotRestored, ..) => {
                 format!("the data directory {} {problem}.", self.home()).into()
             }
@@ -370,8 +372,10 @@ impl Guide<'_> {
     /// Returns the ways to start a game that has a [`privacy_problem`]: with its keys, or as a public
     /// one with the options of `command`, after the `notes` for that start.
     pub(super) fn privacy_steps(&self, notes: Message, mut command: StartCommand) -> Message {
-        let is_private = privacy_problem(self.data_dir) == Some(Problem::NoKeys);
-        if is_private && !command.start.hosts {
+        let problem = privacy_problem(self.data_dir);
+        let is_private = problem == Some(Problem::NoKeys);
+        let is_guest = !command.start.hosts && !is_game(self.data_dir);
+        if is_guest && problem != Some(Problem::PrivacyUnknown) {
             let copy =
                 format!("Or copy the file `network-keys` from another node to {}.", self.home());
             let restore = self.shell.restore_step(Purpose::FindFiles, Argument::AnyTarget);

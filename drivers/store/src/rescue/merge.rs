@@ -15,6 +15,7 @@ pub(super) fn own(facts: &Facts) -> GameState {
     if state.date.is_none() && !layout::attached().any(is_setting) {
         state.date = Some(BLANK);
     }
+    state.keeps_settings |= state.date.is_none();
     state
 }
 

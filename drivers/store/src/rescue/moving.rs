@@ -234,7 +234,7 @@ impl<'a> Staging<'a> {
     fn install_attached(&self, attachment: &Attachment, of: &Backup) -> Result<(), BackupError> {
         // The marker `moved` guards the files until they are complete.
         let state = GameState::of_backup(attachment.clone(), (of.newest, of.created));
-        record_file::write(self.data_dir, state.record())?;
+        record_file::write(self.data_dir, &state.record())?;
         for (name, rule) in layout::attached().filter(|(_, rule)| *rule != Rule::Record) {
             let path = self.data_dir.directory().join(&name);
             match attachment.0.get(&name) {

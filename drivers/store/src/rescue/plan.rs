@@ -192,7 +192,7 @@ impl Plan {
         }
         self.store(record);
         // The record of the game's target is missing with the attachments.
-        if record.privacy.is_none()
+        if self.restored.is_privacy_unknown
             && let Some(target) = facts.basis.as_ref().and_then(|basis| basis.target.as_ref())
             && !self.present.contains(BACKUP_TARGET)
         {
@@ -205,7 +205,7 @@ impl Plan {
             || self.unreadable.contains_key(GAME_STATE)
             || record != self.record
         {
-            self.record = record;
+            self.record = record.clone();
             self.change(GAME_STATE, Write::Record(record));
         }
     }
@@ -224,8 +224,11 @@ impl Plan {
         }
         // Up to 0.5.0, the backups of other public nodes had no attachment.
         if !self.is_game && self.record.privacy.is_none() {
-            self.remove(BACKUP_TARGET);
-            self.store(Record { privacy: Some(Privacy::Public), ..self.record });
+            // The restore that has left the gap had to guess it.
+            if self.record.gap.is_some() {
+                self.remove(BACKUP_TARGET);
+            }
+            self.store(Record { privacy: Some(Privacy::Public), ..self.record.clone() });
         }
     }
 

@@ -5,7 +5,7 @@ use bitcraps_protocol::block::Height;
 
 use super::facts::{Facts, GENESIS};
 use super::state::{BLANK, Date, Gap, Privacy, Record};
-use crate::backup::attachment::Attachment;
+use crate::backup::attachment::{Attachment, lines};
 use crate::data_dir::layout::{GROUP_LINK, PRIVACY_UNKNOWN, STALE_FILES};
 
 /// The files that a record replaces.
@@ -20,7 +20,15 @@ pub(super) fn record(files: &Attachment, assumed: Option<Privacy>, blocks: Optio
     };
     let gap = files.get(STALE_FILES).and_then(read_stale_files).or_else(without_files);
     let restored = gap.filter(|(_, has_started)| !has_started).map(|(gap, _)| gap.after);
-    Record { privacy: assumed.filter(|_| !is_in_doubt), restored, gap: gap.map(|(gap, _)| gap) }
+    // The hashes follow the header and the line of numbers.
+    let hashes = lines(files.get(STALE_FILES).unwrap_or_default()).skip(2);
+    Record {
+        privacy: assumed.filter(|_| !is_in_doubt),
+        restored,
+        gap: gap.map(|(gap, _)| gap),
+        keeps_settings: false,
+        known_keys: hashes.map(|hash| String::from_utf8_lossy(hash).into()).collect(),
+    }
 }
 
 /// Returns the privacy of a directory without keys. One that has kept its link would have kept those.

@@ -3,13 +3,16 @@
 //! A data directory and each backup store it in the same way: the attached files of the [`layout`],
 //! of which `game-state` has the [`Record`].
 
+use std::collections::BTreeSet;
+
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::wire::{Hash, encode};
 use serde::{Deserialize, Serialize};
 
 use super::released;
-use crate::backup::attachment::{Attachment, union};
-use crate::data_dir::layout::{self, GAME_STATE, NETWORK_KEYS, Rule};
+use crate::backup::attachment::{Attachment, lines, union};
+use crate::data_dir::layout::{self, GAME_STATE, KEY_COPIES, NETWORK_KEYS, Rule};
 use crate::{idempotency_log, nights_file};
 
 const HEADER: &str = "bitcraps game state 1";
@@ -36,9 +39,13 @@ pub enum Privacy {
 pub(super) struct GameState {
     /// `None` if nothing shows it.
     pub(super) privacy: Option<Privacy>,
-    /// The moment that the files describe, or `None` if that is unknown.
+    /// The moment that the files describe. `None`, which is older than any date, if that is unknown.
     pub(super) date: Option<Date>,
     pub(super) gap: Option<Gap>,
+    /// Whether its settings are of unknown age. They could be newer, and stricter, than any backup's.
+    pub(super) keeps_settings: bool,
+    /// The hashes of the spare keys that it has had beside its gap. One that is gone was deleted.
+    pub(super) known_keys: BTreeSet<String>,
     pub(super) files: Attachment,
 }
 
@@ -50,12 +57,14 @@ pub(super) struct Gap {
 }
 
 /// The stored form of all but the files. The format is in `protocol/docs/formats.md`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) privacy: Option<Privacy>,
     /// The date that a restore has given the files. From a start on, they follow the blocks.
     pub(super) restored: Option<Date>,
     pub(super) gap: Option<Gap>,
+    pub(super) keeps_settings: bool,
+    pub(super) known_keys: BTreeSet<String>,
 }
 
 impl GameState {
@@ -70,23 +79,28 @@ impl GameState {
 
     /// Returns the state of `files` that lie beside `blocks`, if there are any.
     pub(super) fn new(record: Record, files: Attachment, blocks: Option<Date>) -> Self {
-        let Record { privacy, restored, gap } = record;
+        let Record { privacy, restored, gap, keeps_settings, known_keys } = record;
         let (height, _) = blocks.unwrap_or(BLANK);
         let (date, gap) = match (restored, gap) {
-            // That restore was interrupted before it had written the blocks.
+            // That restore did not get to its blocks, or they are lost again.
             (Some((restored, _)), _) if restored > height => (Some(BLANK), None),
             (Some(BLANK), None) => (Some(BLANK), None),
+            // The game has not continued from the restored blocks.
             (Some(date), Some(gap)) if date == gap.after && height <= gap.until.0 => {
                 (Some(date), Some(gap))
             }
             _ => (blocks, gap),
         };
-        Self { privacy, date, gap, files }
+        Self { privacy, date, gap, keeps_settings, known_keys, files }
     }
 
     pub(super) fn record(&self) -> Record {
         let restored = self.date.filter(|(_, time)| *time != LIVE || self.is_stale());
-        Record { privacy: self.privacy, restored, gap: self.gap }
+        let Self { privacy, gap, keeps_settings, .. } = *self;
+        let spare_keys = lines(self.files.get(KEY_COPIES).unwrap_or_default()).map(digest);
+        let known_keys = self.known_keys.iter().cloned().chain(spare_keys);
+        let known_keys = known_keys.filter(|_| gap.is_some()).collect();
+        Record { privacy, restored, gap, keeps_settings, known_keys }
     }
 
     /// Returns whether its blocks are newer than its files, and the game has not continued.
@@ -129,6 +143,10 @@ impl GameState {
                     (version(theirs) > own.and_then(version)).then(|| theirs.into())
                 }
                 Rule::Union => union(both()),
+                Rule::UnionIfNewer if fills_gap && own.is_some() => {
+                    let is_new = |line: &&[u8]| !self.known_keys.contains(&digest(line));
+                    union(own.into_iter().chain(lines(theirs).filter(is_new)))
+                }
                 Rule::UnionIfNewer if !is_current => union(both()),
                 Rule::Joined if !is_live || own.is_none() => idempotency_log::join(both()),
                 Rule::Optional if is_current => None,
@@ -139,8 +157,7 @@ impl GameState {
                 Rule::WithBlocks if fills_gap => {
                     own.and_then(|own| nights_file::recover(own, theirs))
                 }
-                // Settings of unknown age could be newer, and stricter, than those of any backup.
-                Rule::Newer | Rule::Optional if is_newer && self.date.is_some() => {
+                Rule::Newer | Rule::Optional if is_newer && !self.keeps_settings => {
                     Some(theirs.into())
                 }
                 _ => None,
@@ -155,12 +172,10 @@ impl GameState {
             (false, true) => other.gap,
             (false, false) => self.gap,
         };
-        Self {
-            privacy: self.privacy.max(other.privacy),
-            date: self.date.max(other.date),
-            gap,
-            ..self
-        }
+        // An older copy without keys must not undo `host --public`.
+        let counts = is_newer || self.privacy.is_none() || has_key(&other.files);
+        let privacy = self.privacy.max(other.privacy.filter(|_| counts));
+        Self { privacy, date: self.date.max(other.date), gap, ..self }
     }
 }
 
@@ -185,7 +200,7 @@ impl Record {
         }
     }
 
-    fn decode(file: &[u8]) -> Option<Self> {
+    pub(super) fn decode(file: &[u8]) -> Option<Self> {
         serde_json::from_slice(file.strip_prefix(HEADER.as_bytes())?).ok()
     }
 
@@ -211,4 +226,9 @@ pub(super) fn has_key(files: &Attachment) -> bool {
 /// Returns the version of the newest key in an encoded list.
 fn version(keys: &[u8]) -> Option<u32> {
     Some(StoredKeys::decode(keys).ok()?.keys.first()?.version())
+}
+
+/// Returns the hash of a spare key. Release 0.7.0 has chosen its form.
+fn digest(line: &[u8]) -> String {
+    Hash::of_bytes("bitcraps 2026 stale file", &encode(&(KEY_COPIES, Some(line)))).to_string()
 }

@@ -93,7 +93,8 @@ fn attached(home: &Path) -> BTreeMap<String, Vec<u8>> {
     assert_listed(home);
     let mut names = names_in(home);
     names.push("bots/1/identity".into());
-    names.retain(|name| matches!(layout::find(name).unwrap().saved, Saved::Attached(_)));
+    let is_copied = |saved| matches!(saved, Saved::Attached(rule) if rule != Rule::Record);
+    names.retain(|name| is_copied(layout::find(name).unwrap().saved));
     let read = |name: String| fs::read(home.join(&name)).ok().map(|bytes| (name, bytes));
     names.into_iter().filter_map(read).collect()
 }

@@ -8,7 +8,7 @@ use super::{Game, Machine, contents, days, guide, scratch};
 use crate::backup::{Backup, Directory, attachment_name};
 use crate::data_dir::DataDir;
 use crate::files::quota::{CHANGES, FREE};
-use crate::rescue::{Privacy, Restorer, Staging, Start, record_start};
+use crate::rescue::{Privacy, Restorer, Staging, Start, privacy_problem, record_start};
 
 mod overdue;
 
@@ -145,21 +145,77 @@ fn doubt_about_privacy_survives_an_interrupted_restore() {
 
 #[test]
 fn private_game_that_has_lost_its_keys_and_backups_starts_only_if_declared_public() {
-    let game = Game::at_height(3);
-    let Machine { data_dir, keypair, .. } = &game.machine;
+    let mut game = Game::at_height(3);
+    let (data_dir, keypair) = (&game.machine.data_dir.clone(), &game.machine.keypair.clone());
+    let now = game.now;
     data_dir.keep_keys(&super::plans::keys(1)).unwrap();
     game.put(&["group-link"], "link\n");
     record_start(data_dir).unwrap();
     data_dir.remove("network-keys").unwrap();
     let start = |hosts, declared| {
-        guide(data_dir, game.now).start(keypair, Start { hosts, accepts_loss: false }, declared)
+        guide(data_dir, now).start(keypair, Start { hosts, accepts_loss: false }, declared)
     };
     for hosts in [true, false] {
         let refusal = start(hosts, None).unwrap_err().to_string();
         assert!(refusal.contains("is private, but its network keys are missing"), "{refusal}");
     }
+    game.back_up();
     start(true, Some(Privacy::Public)).unwrap();
+    game.restorer().restore(&game.machine.genesis, keypair).unwrap();
     start(true, None).unwrap();
+}
+
+#[test]
+fn damaged_record_is_named_and_costs_no_setting() {
+    let game = Game::at_height(3);
+    game.put(&["game-backups.other"], "/usb\n");
+    game.put(&["game-state"], "");
+    let Machine { data_dir, keypair, .. } = &game.machine;
+    let start = Start { hosts: false, accepts_loss: false };
+    let refusal = guide(data_dir, game.now).check_start(keypair, start).unwrap_err().to_string();
+    assert!(
+        refusal.contains("`game-state` is damaged") && !refusal.contains("--public"),
+        "{refusal}"
+    );
+    game.restorer().restore(&game.machine.genesis, keypair).unwrap();
+    assert_eq!(
+        (privacy_problem(data_dir), game.text("game-backups.other")),
+        (None, "/usb\n".into())
+    );
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn directory_of_unknown_age_keeps_its_terms_through_several_restores() {
+    let is_killed = |changes: usize, has_attachment: bool| {
+        let mut game = Game::of_earlier_release(3);
+        game.put(&CHANGING, "saved");
+        let backup = game.back_up();
+        let files = game.attachment(&backup);
+        let content = fs::read(&files).unwrap();
+        if !has_attachment {
+            fs::remove_file(&files).unwrap();
+        }
+        game.put(&CHANGING, "own");
+        let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+        let disk = data_dir.directory().with_file_name("disk");
+        fs::rename(data_dir.game_backups(), &disk).unwrap();
+        fs::remove_dir_all(game.machine.journal()).unwrap();
+        let target = Directory::new(&disk);
+        let restore = || Restorer::new(data_dir, Some(&target), game.now).restore(genesis, keypair);
+        let is_killed = fails_after(changes, restore);
+        fs::write(disk.join(files.file_name().unwrap()), content).unwrap();
+        restore().unwrap();
+        assert_eq!(
+            ["nights", "group-terms"].map(|it| game.text(it)),
+            ["saved", "own"],
+            "{changes}"
+        );
+        is_killed
+    };
+    for has_attachment in [true, false] {
+        assert!((0..).take_while(|changes| is_killed(*changes, has_attachment)).count() > 5);
+    }
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn in_doubt() -> Facts {
 
 fn stale(files: u64, blocks: u64) -> Record {
     let gap = Gap { after: (Height(files), LIVE), until: (Height(blocks), 100) };
-    Record { privacy: None, restored: Some(gap.after), gap: Some(gap) }
+    Record { restored: Some(gap.after), gap: Some(gap), ..Record::default() }
 }
 
 fn recorded(record: Record, mut facts: Facts) -> Facts {
@@ -113,7 +113,7 @@ fn outcome(facts: &Facts, options: &Options) -> String {
         Write::SetAside { keeps_key: true, .. } => "set aside but keep key".into(),
         Write::SetAside { keeps_key: false, .. } => "set aside".into(),
         Write::Identity(_) => "identity".into(),
-        Write::Record(Record { privacy, restored, gap }) => {
+        Write::Record(Record { privacy, restored, gap, .. }) => {
             let privacy = privacy.map_or("Unknown".into(), |it| format!("{it:?}"));
             let date = restored.map(|(height, _)| format!(" at {height}")).unwrap_or_default();
             let gap = gap.map(|gap| format!(" lacks {}", gap.until.0)).unwrap_or_default();

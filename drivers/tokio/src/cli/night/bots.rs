@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_host::api::{CauseCode, OperationRequest};
+use bitcraps_host::data_dir::layout::GAME_STATE;
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Identity, files};
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -116,7 +117,10 @@ fn prepare(home: &DataDir, number: u8) -> anyhow::Result<(DataDir, String)> {
     let data_dir = DataDir::new(&home.directory().join(DIRECTORY).join(number.to_string()));
     data_dir.adopt(&home.genesis()?)?;
     let keys = home.keys()?;
-    if !keys.keys.is_empty() {
+    if keys.keys.is_empty() {
+        // The game may have been private before `host --public`.
+        files::ignore_missing(files::remove_file(data_dir.directory().join(GAME_STATE)))?;
+    } else {
         data_dir.keep_keys(&keys.encode())?;
     }
     let key = load_or_create(&data_dir, None)?.0.address().peer.to_string();

@@ -77,8 +77,9 @@ impl OldCopy {
 }
 
 #[test]
-fn each_newer_copy_replaces_the_files() {
+fn each_newer_copy_replaces_the_files_but_returns_no_deleted_key() {
     let copy = OldCopy::restored();
+    copy.game.put(&["key-copies"], "header\n5\n");
     assert!(copy.restore().are_files_stale);
     copy.find_files(7);
     assert!(copy.restore().are_files_stale);
@@ -90,7 +91,7 @@ fn each_newer_copy_replaces_the_files() {
     let restored = copy.restore();
     assert_eq!((restored.files, restored.are_files_stale), (planned, false));
     assert_eq!(copy.texts(), "9 9 9 9");
-    assert_eq!(copy.game.text("key-copies"), "header\nann\n5\n7\n9\n");
+    assert_eq!(copy.game.text("key-copies"), "header\n5\n7\n9\n");
 }
 
 #[test]
@@ -279,6 +280,7 @@ fn marker_of_release_0_8_is_imported_by_a_restore_and_by_a_start() {
         let data_dir = &copy.game.machine.data_dir;
         data_dir.remove("game-state").unwrap();
         copy.game.put(&["stale-files"], include_str!("stale-files-1.golden"));
+        copy.game.put(&["key-copies"], "header\n5\n");
         assert!(copy.restore().are_files_stale);
         if starts_first {
             record_start(data_dir).unwrap();
@@ -287,6 +289,20 @@ fn marker_of_release_0_8_is_imported_by_a_restore_and_by_a_start() {
         copy.find_files(9);
         assert!(!copy.restore().are_files_stale && !copy.has("stale-files"));
         assert_eq!(copy.texts(), if starts_first { "5 5 5 5" } else { "9 9 9 9" });
-        assert_eq!(copy.game.text("key-copies"), "header\nann\n5\n9\n");
+        assert_eq!(copy.game.text("key-copies"), "header\n5\n9\n");
     }
+}
+
+#[test]
+fn game_of_release_0_6_that_is_declared_public_still_gets_its_spare_keys() {
+    let copy = OldCopy::restored();
+    let Machine { data_dir, keypair, .. } = &copy.game.machine;
+    data_dir.remove("game-state").unwrap();
+    copy.game.put(&["privacy-unknown"], "");
+    let start = Start { hosts: true, accepts_loss: true };
+    guide(data_dir, copy.game.now).start(keypair, start, Some(Privacy::Public)).unwrap();
+    record_start(data_dir).unwrap();
+    copy.find_files(9);
+    copy.restore();
+    assert_eq!(copy.game.text("key-copies"), "header\nann\n5\n9\n");
 }
