@@ -30,11 +30,12 @@ const HOST: &str = "
 
 const STORE: &str = "
     rescue
+    host_options
     backup history identity role
-    dealer_removal host_options idempotency_log journal
+    dealer_removal idempotency_log journal nights_file
     data_dir lock
     access files secret tilde
-    mount owner path_mistake windows";
+    digits mount owner path_mistake windows";
 
 const TOKIO: &str = "
     cli

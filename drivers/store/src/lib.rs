@@ -17,9 +17,9 @@ pub mod data_dir;
 mod deadline;
 #[doc(hidden)]
 pub mod dealer_removal;
+mod digits;
 #[doc(hidden)]
 pub mod files;
-#[doc(hidden)]
 #[doc(hidden)]
 pub mod history;
 #[doc(hidden)]

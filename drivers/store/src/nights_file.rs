@@ -1,4 +1,4 @@
-//! The encoding of the file `nights`: the line [`HEADER`], and then a [`Director`] in JSON.
+//! The encoding of the file `nights`: a line with its version, and then a [`Director`] in JSON.
 
 use bitcraps_protocol::night::director::Director;
 

@@ -15,7 +15,6 @@ use super::name::Stamp;
 use super::write::{Draft, Output, new_branch};
 use super::{Backup, BackupError, Catalog, EXTENSION, Records, Target, check};
 use crate::journal::{self, JournalError, Origin, Salvage, Scanner, Tip};
-use crate::rescue::highest_block;
 
 /// The node to back up, which may be running.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +67,7 @@ impl<'a> Subject<'a> {
 
     /// Returns the height of the newest block in its journal.
     pub(super) fn height(&self) -> Result<Height, JournalError> {
-        highest_block(&journal::directory(self.data_dir), self.origin())
+        journal::highest_block(&journal::directory(self.data_dir), self.origin())
     }
 
     /// Returns its network and key.

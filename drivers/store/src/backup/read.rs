@@ -10,8 +10,8 @@ use bitcraps_protocol::journal::Entry;
 
 use super::file::{ATTACHMENT, GENESIS, RECORD, Reader, VERSION};
 use super::{Backup, BackupError, Target};
+use crate::digits::grouped;
 use crate::journal::{SnapshotFilter, Tip};
-use crate::rescue::grouped;
 
 /// The fault of a file that does not lead to the next one. It may be intact.
 pub(super) const OTHER_BRANCH: &str = "it belongs to another branch";

@@ -65,6 +65,8 @@ pub(crate) use replace::{Aside, Replacement};
 pub use replace::{begin_after_loss, check_move_aside, move_aside, replaced_path};
 pub(crate) use salvage::{Salvage, SnapshotFilter};
 pub(crate) use scan::{Scanner, origin};
+#[doc(hidden)]
+pub use tip::highest_block;
 pub(crate) use tip::{Loss, Tip, final_height, tips};
 #[doc(hidden)]
 pub use trial::replay;

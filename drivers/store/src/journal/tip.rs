@@ -132,6 +132,17 @@ impl Loss {
     }
 }
 
+/// Returns the height of the newest readable block in the journal at `directory`.
+pub fn highest_block(directory: &Path, origin: Origin) -> Result<Height, JournalError> {
+    let mut scanner = Scanner::open(directory, origin)?.near(Height(u64::MAX));
+    let height = |record: Record| match record.label {
+        Label::Base { height, .. } => Some(height),
+        Label::Plain | Label::Block(_) | Label::Whole(_) => final_height(&record),
+    };
+    let highest = scanner.by_ref().filter_map(height).max();
+    scanner.finish().map(|()| highest.unwrap_or_default())
+}
+
 #[cfg(test)]
 mod tests {
     use bitcraps_protocol::wire::Hash;

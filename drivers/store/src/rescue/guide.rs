@@ -10,14 +10,15 @@ use super::advice::{Advice, Remedy};
 use super::facts::{Facts, Journal, Unreadable};
 use super::inspect::is_founder;
 use super::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
-use super::words::{Shell, grouped};
+use super::words::Shell;
 use super::{
-    ExistingKey, Key, Message, Move, Problem, Restorer, Start, highest_block, is_game, markers,
-    privacy_problem, set_aside, stored_addresses,
+    ExistingKey, Key, Message, Move, Problem, Restorer, Start, is_game, markers, privacy_problem,
+    set_aside, stored_addresses,
 };
 use crate::backup::location::{is_decided, remembered};
 use crate::backup::{Backup, Target, Unusable};
 use crate::data_dir::{DataDir, layout};
+use crate::digits::grouped;
 use crate::journal::{self, Origin};
 use crate::{Identity, host_options};
 
@@ -85,7 +86,7 @@ impl Guide<'_> {
             let origin = Origin { network: genesis.network(), peer };
             Some(
                 is_founder(&genesis, peer)
-                    && highest_block(&directory, origin).ok()? == Height(0)
+                    && journal::highest_block(&directory, origin).ok()? == Height(0)
                     && Journal::read(data_dir, &genesis, origin).ok()?.problem? != Problem::Damaged,
             )
         };

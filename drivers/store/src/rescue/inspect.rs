@@ -17,7 +17,7 @@ use super::facts::{
     BOT_KEYS, Basis, Facts, GENESIS, Journal, Occupant, Role, Snapshot, Unreadable,
 };
 use super::state::GameState;
-use super::{Problem, highest_block, is_game, markers, merge, set_aside};
+use super::{Problem, is_game, markers, merge, set_aside};
 use crate::backup::attachment::{Attachment, NETWORK_KEYS};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable};
 use crate::data_dir::DataDir;
@@ -291,9 +291,10 @@ impl Journal {
     /// Reads only the heights.
     fn measure(data_dir: &DataDir, origin: Origin) -> Result<Self, JournalError> {
         let directory = journal::directory(data_dir.directory());
-        let mut found = Self { height: highest_block(&directory, origin)?, ..Self::default() };
+        let mut found =
+            Self { height: journal::highest_block(&directory, origin)?, ..Self::default() };
         for path in Aside::Damaged.list(&directory)? {
-            match highest_block(&path, origin) {
+            match journal::highest_block(&path, origin) {
                 Ok(height) => found.earlier_height = found.earlier_height.max(height),
                 // It must not stop a game whose journal works.
                 Err(error) => found.unreadable.push(error.to_string()),

@@ -38,10 +38,6 @@ mod tests;
 mod words;
 
 use std::io;
-use std::path::Path;
-
-use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{Label, Record};
 
 pub use self::advice::{Problem, Start};
 pub use self::commands::Refusal;
@@ -57,10 +53,10 @@ pub use self::source::RestoreSource;
 pub use self::state::Privacy;
 pub use self::step::{ExistingKey, Message};
 pub use self::survey::Key;
-pub use self::words::{Shell, grouped};
+pub use self::words::Shell;
 use crate::data_dir::DataDir;
-use crate::files;
-use crate::journal::{self, JournalError, Origin, Scanner, final_height};
+pub use crate::digits::grouped;
+use crate::{files, journal};
 
 /// The file in a journal that lets its sole validator vote although the votes before it are lost.
 const ACCEPTED: &str = "loss-accepted";
@@ -80,15 +76,4 @@ pub fn clear_acceptance(data_dir: &DataDir) -> io::Result<()> {
     files::ignore_missing(files::remove_file(
         journal::directory(data_dir.directory()).join(ACCEPTED),
     ))
-}
-
-/// Returns the height of the newest readable block in the journal at `directory`.
-pub fn highest_block(directory: &Path, origin: Origin) -> Result<Height, JournalError> {
-    let mut scanner = Scanner::open(directory, origin)?.near(Height(u64::MAX));
-    let height = |record: Record| match record.label {
-        Label::Base { height, .. } => Some(height),
-        Label::Plain | Label::Block(_) | Label::Whole(_) => final_height(&record),
-    };
-    let highest = scanner.by_ref().filter_map(height).max();
-    scanner.finish().map(|()| highest.unwrap_or_default())
 }

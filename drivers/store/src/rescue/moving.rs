@@ -16,7 +16,7 @@ use super::facts::Role;
 use super::inspect::voteless_role;
 use super::set_aside::IDENTITY;
 use super::state::GameState;
-use super::{Restorer, blocks, highest_block, is_game, record_file};
+use super::{Restorer, blocks, is_game, record_file};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
@@ -289,6 +289,6 @@ fn recoverable(
     let Restorer { data_dir, local, now, .. } = restorer;
     let catalog = Catalog::open_with_key(local, backup.origin, Some(keypair), *now)?;
     let found = blocks::find(data_dir, genesis, keypair, &mut [catalog])?;
-    let own = highest_block(&journal::directory(data_dir.directory()), backup.origin)?;
+    let own = journal::highest_block(&journal::directory(data_dir.directory()), backup.origin)?;
     Ok(found.map_or(own, |(effect, _)| own.max(effect.height)))
 }

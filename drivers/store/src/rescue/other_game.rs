@@ -6,8 +6,8 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
+use super::Restorer;
 use super::inspect::is_founder;
-use super::{Restorer, highest_block};
 use crate::backup::{self, Backup, Catalog, Target};
 use crate::data_dir::layout::GROUP_LINK;
 use crate::history;
@@ -87,7 +87,7 @@ impl Restorer<'_> {
         let is_unused = is_founder(genesis, peer)
             && genesis.inheritance().is_none()
             && !home.join(GROUP_LINK).exists()
-            && highest_block(&directory, origin).ok()? == Height(0)
+            && journal::highest_block(&directory, origin).ok()? == Height(0)
             && Aside::Damaged.list(&directory).ok()?.is_empty()
             && history::indexed_height(home, origin.network) == Height(0)
             && self.targets().into_iter().all(is_empty);

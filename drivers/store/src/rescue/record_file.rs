@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use super::Problem;
 use super::execute::{remove_file, write_file};
 use super::released::MARKERS;
 use super::state::{Date, GameState, LIVE, Privacy, Record};
-use super::{Problem, highest_block};
 use crate::backup::BackupError;
 use crate::backup::attachment::Attachment;
 use crate::data_dir::DataDir;
@@ -71,7 +71,7 @@ fn read(data_dir: &DataDir) -> Result<Record, BackupError> {
     // Only the importer needs the blocks.
     let blocks = match journal::origin(&journal) {
         Ok(Some(origin)) if files.get(PRIVACY_UNKNOWN).is_some() => {
-            Some((highest_block(&journal, origin)?, LIVE))
+            Some((journal::highest_block(&journal, origin)?, LIVE))
         }
         Ok(_) | Err(_) => None,
     };

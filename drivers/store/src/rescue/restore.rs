@@ -21,7 +21,7 @@ use super::state::LIVE;
 use super::step::{Argument, Command, Purpose};
 use super::{
     Guide, Key, Message, Move, Notice, Problem, Refusal, RestoreSource, Restored, Restorer, Start,
-    elsewhere, highest_block, is_game, privacy_problem, record_file, set_aside, stored_addresses,
+    elsewhere, is_game, privacy_problem, record_file, set_aside, stored_addresses,
 };
 use crate::Identity;
 use crate::backup::attachment::{Attachment, GROUP_LINK, NETWORK_KEYS};
@@ -171,7 +171,10 @@ impl Guide<'_> {
         if is_game(self.data_dir)
             && privacy_problem(self.data_dir).is_none()
             && let Some(origin) = journal::origin(&directory)?
-            && record_file::is_stale(self.data_dir, (highest_block(&directory, origin)?, LIVE))
+            && record_file::is_stale(
+                self.data_dir,
+                (journal::highest_block(&directory, origin)?, LIVE),
+            )
         {
             notice.warnings.push(self.stale_files_warning());
         }

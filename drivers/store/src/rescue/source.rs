@@ -28,7 +28,7 @@ use super::inspect::Inspection;
 use super::other_game::OtherGame;
 use super::set_aside::{self, IDENTITY, copy_identity};
 use super::step::{Argument, Command, Purpose, RestoreMode};
-use super::{Effect, Guide, Message, Move, Refusal, Restorer, highest_block, is_game, markers};
+use super::{Effect, Guide, Message, Move, Refusal, Restorer, is_game, markers};
 use crate::backup::attachment::Attachment;
 use crate::backup::{
     self, BackupError, Directory, HEADER_BYTES, Header, Subject, Target as _, attachment_name,
@@ -402,7 +402,7 @@ impl RestoreSource {
             let backups =
                 backup::list(&Directory::new(path)).into_iter().flat_map(|all| all.backups);
             let backed_up = backups.filter(|backup| backup.origin == origin).map(|own| own.newest);
-            backed_up.chain(highest_block(&journal::directory(path), origin).ok()).max()
+            backed_up.chain(journal::highest_block(&journal::directory(path), origin).ok()).max()
         };
         let (last, path) = self.unused.iter().map(|path| (last_block(path), path)).max()?;
         (last > Some(height)).then(|| path.display().to_string())
@@ -420,20 +420,24 @@ impl RestoreSource {
                      friend's node. Never start the game there again"
                 )
             };
-            warnings.push(match highest_block(&journal::directory(old.directory()), origin) {
-                _ if old.genesis().is_ok_and(|other| other.network() != origin.network) => continue,
-                Err(error) => unused(format!("cannot be read ({})", line(&error.to_string()))),
-                Ok(last) if last > effect.height => {
-                    effect.lost_blocks = effect.lost_blocks.max(last.0 - effect.height.0);
-                    unused(format!("reaches block {last}, but is damaged or on another branch"))
-                }
-                Ok(last) if last < effect.height || self.is_export => continue,
-                Ok(_) if Move::of(old).is_some() => format!(
-                    "the game in {place} has moved to another computer, which may have later \
+            warnings.push(
+                match journal::highest_block(&journal::directory(old.directory()), origin) {
+                    _ if old.genesis().is_ok_and(|other| other.network() != origin.network) => {
+                        continue;
+                    }
+                    Err(error) => unused(format!("cannot be read ({})", line(&error.to_string()))),
+                    Ok(last) if last > effect.height => {
+                        effect.lost_blocks = effect.lost_blocks.max(last.0 - effect.height.0);
+                        unused(format!("reaches block {last}, but is damaged or on another branch"))
+                    }
+                    Ok(last) if last < effect.height || self.is_export => continue,
+                    Ok(_) if Move::of(old).is_some() => format!(
+                        "the game in {place} has moved to another computer, which may have later \
                      nights. Never run it on both"
-                ),
-                Ok(_) => format!("never start the game in {place} again: it has the same key"),
-            });
+                    ),
+                    Ok(_) => format!("never start the game in {place} again: it has the same key"),
+                },
+            );
         }
         warnings.into_iter().map(Message::from).collect()
     }
@@ -480,7 +484,7 @@ fn owner_of(data_dir: &DataDir) -> Option<PeerId> {
 
 /// An unreadable journal has the height 0 here; [`RestoreSource::compare`] reports it.
 fn height_in(data_dir: &DataDir, origin: Origin) -> Height {
-    highest_block(&journal::directory(data_dir.directory()), origin).unwrap_or_default()
+    journal::highest_block(&journal::directory(data_dir.directory()), origin).unwrap_or_default()
 }
 
 fn has_backups(folder: &Path, peer: PeerId) -> bool {

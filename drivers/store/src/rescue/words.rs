@@ -13,6 +13,7 @@ use bitcraps_protocol::time::BlockTime;
 use super::step::{Argument, Command, Line, Purpose, RestoreMode, StartCommand};
 use super::{Effect, ExistingKey, Message};
 use crate::data_dir::PRACTICE;
+use crate::digits::grouped;
 
 /// The notation of commands and times on the operator's computer.
 #[derive(Clone, Debug)]
@@ -206,17 +207,4 @@ impl fmt::Display for Purpose {
         };
         formatter.write_str(text)
     }
-}
-
-/// Formats a number with commas between its thousands.
-pub fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }

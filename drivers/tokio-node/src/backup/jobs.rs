@@ -9,7 +9,7 @@ use bitcraps_host::backup::{Directory, Run, Schedule};
 use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::DataDir;
 use bitcraps_host::exit::sentence;
-use bitcraps_host::rescue::{highest_block, is_game};
+use bitcraps_host::rescue::is_game;
 use bitcraps_host::{Handle, journal};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Epoch, PeerId};
@@ -237,7 +237,7 @@ impl Job {
         loop {
             let directory = journal::directory(&self.source.data_dir);
             let origin = self.source.subject().origin();
-            let stored = blocking(move || highest_block(&directory, origin)).await;
+            let stored = blocking(move || journal::highest_block(&directory, origin)).await;
             if stored.ok().is_none_or(|stored| stored >= height) {
                 return;
             }

@@ -12,10 +12,12 @@ mod sources;
 
 use std::ffi::OsString;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::slice::from_ref;
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
 use tempfile::TempDir;
@@ -29,7 +31,7 @@ use super::*;
 use crate::backup::{
     Backup, Catalog, Directory, Kind, Restore, Retention, Schedule, Target as _, Unusable, earlier,
 };
-use crate::journal::Repair;
+use crate::journal::{Repair, Scanner};
 
 const DAY: u64 = 24 * 60 * 60;
 

@@ -272,7 +272,7 @@ fn kill_set_aside(root: &Path, real: &Machine, source: &Path, key: u8, imports_k
         assert!(tree(&home.directory().join("set-aside-1")) == mistaken, "kill {kill}");
         assert!(!home.directory().join("set-aside-2").exists());
         assert!(home.directory().join("bitcraps.toml").exists() && is_loss_accepted(&home));
-        let restored = highest_block(&journal::directory(home.directory()), real.origin());
+        let restored = journal::highest_block(&journal::directory(home.directory()), real.origin());
         assert_eq!(restored.unwrap(), real.stored_tip().unwrap().height);
         if first.is_ok() {
             return assert!(kill > 5);
