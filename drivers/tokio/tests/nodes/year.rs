@@ -39,6 +39,7 @@ const DAY: u64 = 24 * 60 * 60;
 const MONTH_DAYS: u64 = 30;
 /// The days before a measurement on which no backup is left out. They hold all that are not thinned.
 const DENSE_DAYS: u64 = 3;
+const SNAPSHOT_BLOCKS: u64 = 1024;
 const GUESTS: u8 = 8;
 /// A night has this many rolls, at this interval: three hours.
 const ROLLS: u64 = 240;
@@ -103,6 +104,10 @@ fn backups_of_a_year_stay_small_and_restore() {
         let new = host.backups().filter(|(path, _)| known.insert(path.clone()));
         let written = new.map(|(_, bytes)| bytes).sum();
         if [1, MONTH_DAYS, days].contains(&day) {
+            // A backup has the blocks since the last snapshot, so only equal numbers compare.
+            while host.node.header().height.0 % SNAPSHOT_BLOCKS != SNAPSHOT_BLOCKS / 2 {
+                host.step();
+            }
             host.print_sizes(day, began.elapsed(), written);
         } else if day % MONTH_DAYS == 0 {
             println!("day {day} ({:.0?})", began.elapsed());
