@@ -395,12 +395,15 @@ async fn every_error_of_execute_after_the_submission_has_an_unknown_effect() {
 
 #[tokio::test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-async fn backup_warns_if_it_lacks_room_for_all_keys() {
+async fn backup_has_all_keys_however_many() {
     let mut cluster = Cluster::start(1).await;
     cluster.stop(0).await;
     let (home, disk) = (&cluster.members[0].data_dir, cluster.home("disk").display().to_string());
-    std::fs::write(home.join("idempotency-keys"), "line\n".repeat(1 << 20)).unwrap();
-    let output = run(home, &["backup", "create", "--target", &disk]).await;
-    let said = text(&output.stderr);
-    assert!(output.status.success() && said.contains("only for the newest idempotency"), "{said}");
+    let keys = "line\n".repeat(2 << 20);
+    std::fs::write(home.join("idempotency-keys"), &keys).unwrap();
+    assert!(run(home, &["backup", "create", "--target", &disk]).await.status.success());
+    std::fs::remove_file(home.join("idempotency-keys")).unwrap();
+    let output = run(home, &["backup", "restore", "--replace", "--target", &disk]).await;
+    assert!(output.status.success(), "{}", text(&output.stderr));
+    assert!(std::fs::read(home.join("idempotency-keys")).unwrap() == keys.as_bytes());
 }
