@@ -113,6 +113,7 @@ fn chain_of_an_earlier_release_leads_to_a_full_backup_or_has_a_gap() {
 }
 
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn backup_has_its_files_encrypted_and_whole() {
     let (home, place) = (data_dir(0), tempfile::tempdir().unwrap());
     // More than any release up to 0.8.0 has attached.
