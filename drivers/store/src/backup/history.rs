@@ -169,7 +169,9 @@ impl Archiver<'_, '_> {
                     }
                     draft.push(record)?;
                 }
-                if draft.newest > base.height {
+                // Damage cuts a join short. Copies of its parts would use up every run's budget.
+                let is_new = !self.catalog.history.iter().any(|file| draft.repeats(file));
+                if draft.newest > base.height && is_new {
                     let stamp = self.last.stamp().unwrap_or_default();
                     self.catalog.history.push(draft.commit(stamp, HISTORY_EXTENSION)?);
                     self.progress.budget -= 1;

@@ -64,16 +64,25 @@ impl Draft<'_> {
         Ok(())
     }
 
+    /// Returns whether `file` has the same blocks.
+    pub(super) fn repeats(&self, file: &Backup) -> bool {
+        (file.after, file.newest) == (self.header.after, self.newest)
+            && file.tags.is_some_and(|tags| (tags.base, tags.tip) == (self.base, self.tip()))
+    }
+
+    fn tip(&self) -> Tag {
+        self.last.as_ref().and_then(Tip::of_record).map_or(self.base, |tip| tip.hash.into())
+    }
+
     /// Stores the file, and reads it back.
     pub(super) fn commit(mut self, stamp: Stamp, extension: &str) -> Result<Backup, BackupError> {
         let Header { origin, created, after, .. } = self.header;
         let (file, bytes) = self.writer.end()?;
-        let tip = self.last.as_ref().and_then(Tip::of_record);
         let tags = Tags {
             owner: Tag::of_origin(origin),
             file,
             base: self.base,
-            tip: tip.map_or(self.base, |tip| tip.hash.into()),
+            tip: self.tip(),
             stamp: Some(Stamp { has_gaps: self.has_gaps, ..stamp }),
         };
         let (name, newest) = (tags.name(&self.header, self.newest, extension), self.newest);

@@ -226,6 +226,20 @@ fn prune_keeps_the_blocks_of_a_damaged_history_file() {
 }
 
 #[test]
+fn joining_short_history_files_across_damage_repeats_none() {
+    let mut game = Game::at_height(INTERVAL + 1);
+    game.back_up();
+    game.play_to(2 * INTERVAL + 1);
+    game.back_up();
+    game.play_to(4 * INTERVAL + 1);
+    game.damage_block(INTERVAL + 1);
+    let last = game.back_up();
+    let ends: Vec<_> = game.catalog().history.iter().map(|file| file.newest.0).collect();
+    assert_eq!(ends, [INTERVAL, 2 * INTERVAL, 4 * INTERVAL]);
+    assert_eq!(game.missing(&last), [[0; 2]; 0]);
+}
+
+#[test]
 fn wrong_clock_expires_at_most_a_quarter_of_the_period() {
     for error in [370 * DAY as i64, -370 * DAY as i64] {
         let mut game = Game::at_height(5);

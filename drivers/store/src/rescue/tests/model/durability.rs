@@ -223,7 +223,7 @@ impl Model {
             }
             self.time += 60 * 60;
             let mut run = || schedule.run(self.machine.subject(), &target, self.now(), |_| {});
-            while run().unwrap().wait.as_secs() <= 1 {}
+            assert!((0..100).any(|_| run().unwrap().wait.as_secs() > 1), "the history never ends");
         }
         let tip = self.machine.tip();
         self.machine.running = None;
