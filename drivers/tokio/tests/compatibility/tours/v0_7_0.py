@@ -325,9 +325,9 @@ class Tour(BaseTour):
         scores = [only(score, "score", "missed", "skipped") for score in seen["scores"].values()]
         # The recording has these facts in the words of that release's chat.
         stakes = " ".join(map(str, seen["stakes"]))
+        plan = f"tournament of {seen['chips']}, stakes {stakes}, rounds of {seen['come_outs']}"
         self.facts["notice"] = [
-            f"[places] tournament of {seen['chips']}, stakes {stakes}, rounds of {seen['come_outs']}, "
-            f"played {seen['played']}",
+            f"[places] {plan}, played {seen['played']}",
             [list(map(str, own.values())) for own in sorted(scores, key=lambda own: (-own["score"], own["missed"]))],
         ]
         self.expect(scores == list(stored["scores"].values()), f"a guest sees the scores {scores}")
