@@ -29,7 +29,7 @@ pub(crate) struct Candidate<'a, 'b> {
 pub(super) struct Blocks {
     /// Each sequence without a gap: the height of its first block, and the tags from there on.
     pub(super) runs: Vec<(Height, Vec<Tag>)>,
-    /// The time of the last one.
+    /// The time of the last one, which may be that of the snapshot.
     time: Option<BlockTime>,
     /// Whether the file could be read to its end.
     pub(super) is_intact: bool,
@@ -92,9 +92,17 @@ impl Catalog<'_> {
         let read = || {
             let mut records = Records::of_file(self.target, file, keypair);
             let mut blocks = Blocks::default();
-            let is_block = |record: &Record| matches!(record.label, Label::Block(_));
+            let mut snapshot = None;
+            let is_block = |record: &Record| {
+                if matches!(record.label, Label::Base { .. }) {
+                    snapshot = Tip::of_checkpoint(record);
+                }
+                matches!(record.label, Label::Block(_))
+            };
             tips(records.by_ref().filter(is_block)).for_each(|tip| blocks.push(tip));
-            Rc::new(Blocks { is_intact: records.finish().is_ok(), ..blocks })
+            let last = snapshot.filter(|tip| tip.height == file.newest);
+            let time = blocks.time.or(last.map(|tip| tip.time));
+            Rc::new(Blocks { is_intact: records.finish().is_ok(), time, ..blocks })
         };
         self.blocks.borrow_mut().entry(file.name.clone()).or_insert_with(read).clone()
     }
@@ -154,7 +162,7 @@ impl Candidate<'_, '_> {
 
     fn time(self, keypair: &Keypair) -> Option<BlockTime> {
         let chain = self.chain();
-        let last = chain.iter().rfind(|file| file.after < file.newest)?;
+        let last = chain.iter().rfind(|file| file.after < file.newest || file.stands_alone())?;
         self.catalog.blocks(last, keypair).time.filter(|_| last.newest == self.backup.newest)
     }
 

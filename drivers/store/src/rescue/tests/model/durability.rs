@@ -18,7 +18,7 @@ use proptest::test_runner::TestRunner;
 
 use super::super::machine::{Machine, START_SECONDS};
 use super::super::{days, files_in, plans, scratch};
-use super::{DAY, Damage, damage, pick};
+use super::{DAY, Damage, DamageKind, damage, pick};
 use crate::backup::{Catalog, Directory, Restore, Schedule, Unusable, earlier};
 use crate::data_dir::DataDir;
 use crate::journal::{self, Scanner, tips};
@@ -119,6 +119,18 @@ fn backups_that_continue_each_other_break_the_promise() {
         text.is_some_and(|text| text.contains("the promised"))
     };
     assert!(drawn.any(is_broken));
+}
+
+/// The abandoned branch ends at a snapshot, and the history file with its last blocks is damaged.
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn higher_branch_without_readable_blocks_stays_abandoned() {
+    use Step::{CleanUp, DamageTarget, LoseComputer, Night, Return};
+    let damage = Damage { file: 24, offset: 0, kind: DamageKind::Flip };
+    let first = [LoseComputer, Night([1, 1]), Return(8), Night([2, 4]), Night([3, 3])];
+    let second = [Night([3, 0]), Return(1), Night([7, 1]), Night([8, 1]), Night([3, 2])];
+    let third = [Night([8, 1]), Return(3), CleanUp(30), DamageTarget(damage)];
+    run(false, &[&first[..], &second, &third].concat());
 }
 
 fn run(is_private: bool, steps: &[Step]) {
