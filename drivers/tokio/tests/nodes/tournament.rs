@@ -254,6 +254,12 @@ async fn plain_node_returns_no_stake_and_the_next_night_drops_no_roll() {
 
     let mut node = Terminal::start(directory, "hanna", &["node", "--listen", place]);
     game_when(&node, &own, |game| game.tournament().is_some()).await;
+    // The host stores its records a second after it signs them. Anna supplies a later one.
+    until("the node has the record of the first come-out", async || {
+        let stored = night_records::load(&DataDir::new(&node.home)).unwrap();
+        stored.iter().any(|night| night.dossier.latest().played == 1).then_some(())
+    })
+    .await;
     until("Anna bets", async || {
         let round = anna.client.table(1).await.ok()?.round;
         let bet = OperationRequest::Bet { table: 1, round, bet: "pass".into(), amount: 5 };
