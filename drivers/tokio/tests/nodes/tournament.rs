@@ -119,8 +119,10 @@ async fn tournament_skips_an_offline_shooter_and_keeps_its_scores_through_a_cras
     play_come_out(&anna, 50).await;
     // The guest who left before the start has not entered.
     let expected = [json!(["anna", 1, 5, 495]), json!(["idle", null, 85, 415])];
+    // The table closes a moment before the record with its last roll arrives.
+    let is_final = |game: &GameView| game.score_check.as_ref().is_some_and(|own| own.is_final);
     for node in [&host, &anna] {
-        let game = game_when(node, &own, |game| game.round.is_none()).await;
+        let game = game_when(node, &own, is_final).await;
         assert_eq!(scored(&json!(game.tonight)), expected);
     }
 
