@@ -49,7 +49,7 @@ STEPS["notarize"] = Step([B], [
 STEPS["finalize"] = Step([B], [
     may_vote,
     extra("S1-finalize", "consensus/ballot.rs may_finalize",
-          ForAll(b, Implies(ballot.finalize(N, b), below(view(b), view(B))))),
+          ForAll(b, Implies(ballot.finalize(N, b), view(b) != view(B)))),
     rule("S3-notarized", "consensus/voting.rs accept_notarization", notarized(B)),
     rule("S3-promise", "consensus/ballot.rs may_finalize",
          ForAll(v, Not(ballot.nullify(N, v, view(B))))),
@@ -134,7 +134,7 @@ STEPS["lose"] = Step([], [
     add(open_at_loss(N, v), is_open(v)),
     add(forgot_later(N, b), voted_later(N, b)),
     add(barred(N, v), by("amnesia-stop", "consensus/amnesia.rs apply_past")),
-    clear(cleared(r, N, v), by("amnesia-nonce", "consensus/amnesia.rs count_answer")),
+    clear(cleared(r, N, v), by("amnesia-nonce", "consensus/survey.rs count_response")),
 ])
 
 # N reports its view M to R. Its highest notarization is of view H.

@@ -72,6 +72,8 @@ pub enum ValidatorState {
 
 #[derive(Default)]
 pub(crate) struct Faults {
+    /// Which have not voted since a restart. Beside a copy, too few would vouch for them.
+    is_in_doubt: [bool; VALIDATORS],
     /// The validator whose key has been copied. Its journal may lack the copy's votes, so it counts
     /// as the one faulty validator from then on, even if it is never caught.
     cheat: Option<usize>,
@@ -109,7 +111,10 @@ impl Faults {
         }
         match control {
             Control::Crash => world.crash(validator),
-            Control::Restart => world.start(validator),
+            Control::Restart => {
+                self.is_in_doubt[validator] = true;
+                world.start(validator);
+            }
             Control::CutOff => world.set_cut_off(validator, true),
             Control::Reconnect => world.set_cut_off(validator, false),
             Control::Wipe => {
@@ -127,6 +132,9 @@ impl Faults {
 
     pub(crate) fn on_durable(&mut self, world: &mut World, from: Source, entry: &Entry) {
         let Entry::Vote(vote) = entry else { return };
+        if !from.is_copy && core::mem::take(&mut self.is_in_doubt[from.validator]) {
+            self.start_copy(world);
+        }
         // A finalize vote shows that it holds a new notarization, the last step of recovery.
         if self.is_recovering[from.validator]
             && !from.is_copy
@@ -206,7 +214,8 @@ impl Faults {
     /// Starts a copy if one is wanted, with another witness than the last.
     fn start_copy(&mut self, world: &mut World) {
         let Some(cheat) = self.cheat else { return };
-        if self.is_cheating && !self.is_recovering[cheat] && !world.has_copy() {
+        let is_voting = !self.is_recovering[cheat] && !self.is_in_doubt[cheat];
+        if self.is_cheating && is_voting && !world.has_copy() {
             self.copies += 1;
             world.start_copy(cheat, (cheat + 1 + self.copies % (VALIDATORS - 1)) % VALIDATORS);
         }

@@ -10,7 +10,7 @@ use super::blocks::Outlook;
 use super::execute::Execution;
 use super::mempool::{Readiness, SENDER_WEIGHT};
 use super::outages::Outages;
-use super::{Chain, Nonce, Rejection, TableId};
+use super::{Chain, Nonce, Rejection, SignedTransaction, TableId};
 use crate::block::{BlockHash, Height};
 use crate::craps;
 use crate::identity::PeerId;
@@ -48,6 +48,8 @@ pub(super) struct Search {
     /// The cached result and its time. `true` stays valid at later times, because the passage of
     /// time only makes more transactions valid.
     answer: Option<(BlockTime, bool)>,
+    /// The latest transaction that was found to be content.
+    content: Option<(PeerId, Nonce)>,
     /// The start and end of the period without content.
     idle: Option<(BlockTime, BlockTime)>,
     /// The heavy weight that was tried recently, and when.
@@ -104,6 +106,12 @@ impl Chain {
                 answer
             }
         }
+    }
+
+    /// A pending transaction that [`has_content`](Self::has_content) has found for `parent`.
+    pub(crate) fn found_content(&self, parent: &BlockHash) -> Option<&SignedTransaction> {
+        let (peer, nonce) = self.search.content.filter(|_| self.search.parent == *parent)?;
+        Some(self.mempool.at(&peer, nonce)?.signed())
     }
 
     /// When the result of [`has_content`](Self::has_content) may next change through time alone.
@@ -299,6 +307,7 @@ impl Chain {
         }
         if let Some(nonce) = content {
             self.mempool.note_content(peer, nonce);
+            self.search.content = Some((*peer, nonce));
             self.search.open.insert(*peer);
         } else {
             self.search.open.remove(peer);

@@ -2,18 +2,13 @@
 //! or restored from a backup, or because another process votes with its key.
 //!
 //! Until it has recovered, it counts among the f faulty validators, and the others form a quorum
-//! without it. It asks every other validator for its current view. Among n − q + f responses, at
+//! without it. It takes a [survey](super::survey) of their views. Among n − q + f responses, at
 //! least one comes from an honest validator that voted in the view before the last forgotten vote
-//! (`docs/consensus.md`, "Amnesia recovery"). A response counts once this validator has reached the
-//! view that it reports. Views are only entered by certificate, so nobody can make it wait for a
-//! view that never comes, and responses need no certificate.
+//! (`docs/going-back.md`, "Amnesia recovery").
 //!
 //! It journals the highest of these views as `maximum` and votes only above `maximum + 1`. It
 //! nullifies and answers view requests only once it holds a notarization from such a view. With f =
 //! 0 no response can be trusted, and only the operator can decide.
-
-use alloc::collections::BTreeMap;
-use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +18,6 @@ use super::{Consensus, Entry, Message, Output, Vote};
 use crate::block::{ValidatorIndex, View};
 use crate::identity::{Context, Domain, Keypair, Signature};
 use crate::link::{Fault, LinkId};
-use crate::time::Time;
 use crate::wire::signal::JumpOffer;
 use crate::wire::{Hash, encode};
 
@@ -50,18 +44,18 @@ pub enum JournalState {
 pub(super) const UNKNOWN: View = View(u64::MAX);
 
 /// Whether this validator knows its own votes, and so whether it may vote.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) enum Memory {
     /// It knows all its votes.
     #[default]
     Intact,
-    /// It is querying the other validators' views, and stores the first response of each.
-    Asking { nonce: Hash, answers: BTreeMap<ValidatorIndex, View>, ask_at: Time, attempt: u8 },
+    /// It is asking the other validators for their views.
+    Asking,
     /// It may vote in views above `maximum + 1`.
     Barred { maximum: View },
 }
 
-/// A recovering validator's request for the other validators' current views.
+/// A validator's request for the other validators' current views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewRequest {
     pub(super) requester: ValidatorIndex,
@@ -75,16 +69,8 @@ pub struct ViewResponse {
     pub(super) requester: ValidatorIndex,
     pub(super) nonce: Hash,
     pub(super) voter: ValidatorIndex,
-    view: View,
+    pub(super) view: View,
     signature: Signature,
-}
-
-/// Maximum number of doublings of the delay between view requests, or responses to one validator.
-const DOUBLINGS: u32 = 5;
-
-/// The delay after `times` attempts, with exponential backoff.
-pub(super) fn pause(first: Duration, times: u32) -> Duration {
-    first * (1 << times.min(DOUBLINGS))
 }
 
 /// The signed payload of a view request or response, in [`Domain::Recovery`].
@@ -141,7 +127,8 @@ impl Consensus {
             matches!(journal_state, JournalState::Known | JournalState::Accepted);
         if matches!(journal_state, JournalState::Overridden | JournalState::Accepted) {
             self.jump.consent(self.now);
-            if self.may_be_unnoticed_copy() {
+            // J1: a journal that looks complete may be an old copy, and a recovery may lack a quorum.
+            if self.signer.is_some() && self.validators.faults() > 0 && self.jump.is_restart() {
                 return self.override_loss();
             }
         }
@@ -156,17 +143,6 @@ impl Consensus {
             JournalState::Known | JournalState::Lost if lacks_votes => self.start_recovery(),
             JournalState::Known | JournalState::Lost | JournalState::Accepted => {}
         }
-    }
-
-    /// J1: whether this validator would vote at once, even if its journal were an old copy. One of
-    /// up to three doubts every restart, and one that is recovering keeps its bar.
-    fn may_be_unnoticed_copy(&self) -> bool {
-        let is_free = match self.memory {
-            Memory::Intact => true,
-            Memory::Asking { .. } | Memory::Barred { maximum: UNKNOWN } => false,
-            Memory::Barred { maximum } => self.tree.root().view > maximum.next(),
-        };
-        is_free && self.signer.is_some() && self.validators.faults() > 0 && self.jump.is_restart()
     }
 
     fn override_loss(&mut self) {
@@ -185,8 +161,14 @@ impl Consensus {
         let mine = self.index() == Some(vote.voter);
         let is_precaution = self.jump.has_complete_journal && self.validators.faults() > 0;
         let is_excused = self.overridden && !is_precaution;
-        if mine && !is_excused && self.may_vote_in(vote.view()) && !self.is_counted(vote) {
+        if !mine || is_excused || self.is_counted(vote) {
+            return;
+        }
+        if self.may_vote_in(vote.view()) {
             self.on_impersonation();
+        } else if self.is_in_doubt() && !self.is_barred_from(vote.view()) {
+            // A whole quorum may have gone back, and could not recover one by one.
+            self.jump.require(Doubt::Copy);
         }
     }
 
@@ -201,37 +183,39 @@ impl Consensus {
 
     /// Stops voting, and asks the others for their views.
     pub(super) fn start_recovery(&mut self) {
-        if matches!(self.memory, Memory::Asking { .. }) {
+        if matches!(self.memory, Memory::Asking) {
             return;
         }
         // Votes that still wait for the disk may contradict forgotten ones, so they are not sent.
         self.parked.clear();
-        // A replayed response to an earlier request could report a view below the forgotten votes.
-        let nonce = Hash(self.rng.bytes32());
-        let (answers, ask_at) = (BTreeMap::new(), self.now);
-        self.memory = Memory::Asking { nonce, answers, ask_at, attempt: 0 };
+        self.survey = None;
+        self.memory = Memory::Asking;
         self.outputs.push_back(Output::Forgotten);
     }
 
     /// Whether this validator may notarize, propose or finalize in `view`.
     pub(super) fn may_vote_in(&self, view: View) -> bool {
+        !self.is_barred_from(view) && !self.awaits_jump() && !self.may_have_used(view)
+    }
+
+    /// Whether this validator may nullify and answer others.
+    pub(super) fn has_recovered(&self) -> bool {
+        self.knows_its_votes() && !self.awaits_jump()
+    }
+
+    fn is_barred_from(&self, view: View) -> bool {
         match self.memory {
-            Memory::Intact => !self.awaits_jump() && !self.may_have_used(view),
-            Memory::Asking { .. } => false,
+            Memory::Intact => false,
+            Memory::Asking => true,
             // The responses only show the view before the last forgotten vote, hence the extra one.
-            Memory::Barred { maximum } => view > maximum.next(),
+            Memory::Barred { maximum } => view <= maximum.next(),
         }
     }
 
-    /// Whether this validator has recovered, so that it may nullify and answer others.
-    pub(super) fn has_recovered(&self) -> bool {
-        match self.memory {
-            Memory::Intact => !self.awaits_jump(),
-            Memory::Asking { .. } => false,
-            // A nullify vote covers every view above the highest notarization (S2), and that range
-            // must not include a forgotten finalize vote.
-            Memory::Barred { maximum } => self.highest_view() > maximum.next(),
-        }
+    /// Whether no forgotten vote can matter any more. A nullify vote covers every view above the
+    /// highest notarization (S2), and that range must not include a forgotten finalize vote.
+    pub(super) fn knows_its_votes(&self) -> bool {
+        !self.is_barred_from(self.highest_view())
     }
 
     /// A human-readable reason why this validator is not voting; `None` if it is.
@@ -243,44 +227,16 @@ impl Consensus {
         let needs_operator = self.validators.faults() == 0;
         match self.memory {
             Memory::Intact => None,
-            Memory::Asking { .. } if self.is_impersonated && needs_operator => {
-                Some(Abstention::KeyInUse)
-            }
-            Memory::Asking { .. } | Memory::Barred { .. }
-                if self.is_impersonated && !self.has_recovered() =>
+            Memory::Asking if self.is_impersonated && needs_operator => Some(Abstention::KeyInUse),
+            Memory::Asking | Memory::Barred { .. }
+                if self.is_impersonated && !self.knows_its_votes() =>
             {
                 Some(Abstention::KeyInUseAsking)
             }
-            Memory::Asking { .. } if needs_operator => Some(Abstention::JournalLost),
-            Memory::Asking { .. } => Some(Abstention::JournalLostAsking),
-            Memory::Barred { .. } if self.has_recovered() => None,
+            Memory::Asking if needs_operator => Some(Abstention::JournalLost),
+            Memory::Asking => Some(Abstention::JournalLostAsking),
+            Memory::Barred { .. } if self.knows_its_votes() => None,
             Memory::Barred { .. } => Some(Abstention::JournalLostWaiting),
-        }
-    }
-
-    pub(super) fn next_view_request_at(&self) -> Option<Time> {
-        match self.memory {
-            // With f = 0 no response could be trusted, so no request is sent.
-            Memory::Asking { ask_at, .. } if self.validators.faults() > 0 => Some(ask_at),
-            Memory::Asking { .. } | Memory::Intact | Memory::Barred { .. } => None,
-        }
-    }
-
-    /// Completes recovery if there are enough responses, or repeats the view request when it is
-    /// due.
-    pub(super) fn drive_recovery(&mut self) {
-        self.try_to_recover();
-        if self.next_view_request_at().is_none_or(|at| at > self.now) {
-            return;
-        }
-        let reply_timeout = self.pacemaker.reply_timeout();
-        let Memory::Asking { nonce, ask_at, attempt, .. } = &mut self.memory else { return };
-        let nonce = *nonce;
-        let sent = *attempt;
-        *attempt = attempt.wrapping_add(1);
-        *ask_at = self.now + pause(reply_timeout * 2, sent.into());
-        if let Some(message) = self.view_request(nonce) {
-            self.outputs.push_back(Output::Broadcast { message, attempt: sent });
         }
     }
 
@@ -299,7 +255,10 @@ impl Consensus {
         if !self.is_signed(link, requester, &bytes, &signature) {
             return;
         }
-        if self.view_responses.may_relay_view_request(self.now, requester) {
+        // Its own request can only be a replay, which the others would take for its present one.
+        if self.index() != Some(requester)
+            && self.view_responses.may_relay_view_request(self.now, requester)
+        {
             self.outputs.push_back(Output::Relay);
         }
         self.answer_view_request(link, &view_request);
@@ -329,7 +288,7 @@ impl Consensus {
             self.on_offer(view_response.voter, finalized, target);
         } else {
             self.relay_answer(&view_response);
-            self.count_answer(view_response);
+            self.count_response(view_response);
         }
     }
 
@@ -339,7 +298,7 @@ impl Consensus {
             return;
         }
         if self.index() == Some(view_response.requester) {
-            self.count_answer(view_response);
+            self.count_response(view_response);
         } else {
             self.forward_answer(view_response);
         }
@@ -351,33 +310,16 @@ impl Consensus {
         self.is_signed(link, *voter, &bytes, signature)
     }
 
-    /// Stores a response to this validator's own view request.
-    fn count_answer(&mut self, view_response: ViewResponse) {
-        let ViewResponse { requester, nonce, voter, view, .. } = view_response;
-        let mine = self.index() == Some(requester) && voter != requester;
-        if mine {
-            self.note_response(nonce, voter, view);
-        }
-        match &mut self.memory {
-            Memory::Asking { nonce: asked, answers, .. } if mine && *asked == nonce => {
-                answers.entry(voter).or_insert(view);
-            }
-            Memory::Asking { .. } | Memory::Intact | Memory::Barred { .. } => {}
-        }
-    }
-
     /// Sets the views in which it may vote, once it has reached the views of enough responses.
-    fn try_to_recover(&mut self) {
-        let Memory::Asking { answers, .. } = &self.memory else { return };
+    pub(super) fn try_to_recover(&mut self) {
+        let Memory::Asking = self.memory else { return };
         // 2f responders share at least f validators with the other signers of the last certificate
         // by which this one entered a view. It is faulty itself, so one of those is honest.
         let enough = self.validators.len() - self.validators.quorum() + self.validators.faults();
-        let reached = answers.values().filter(|view| **view <= self.view);
-        if self.validators.faults() == 0 || reached.clone().count() < enough {
-            return;
-        }
-        let maximum = reached.max().copied().unwrap_or_default();
+        let Some(maximum) = self.vouched_view(enough) else { return };
         self.memory = Memory::Barred { maximum };
+        // These are more responses than a doubt needs.
+        self.jump.end_doubt();
         // This record precedes every new vote, so no restart finds such a vote without the bar.
         self.persist(Entry::Barred { maximum });
     }

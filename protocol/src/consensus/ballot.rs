@@ -9,11 +9,15 @@ use super::branches::is_jump;
 use super::{Statement, Vote};
 use crate::block::{BlockHash, View};
 use crate::hooks::{Flaw, Hooks};
+use crate::wire::limits::VIEW_WINDOW;
 
 /// One validator's own votes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ballot {
     cast: Cast,
+    /// The views that this process has left by a later view's certificate and has not finalized since,
+    /// each with the block that it has notarized there.
+    overtaken: BTreeMap<View, Option<BlockHash>>,
     hooks: Hooks,
 }
 
@@ -79,9 +83,36 @@ impl Ballot {
         let promised_not_to = self.cast.promises.range(..view).any(|(_, last)| view <= *last);
         // S3: one validator must not count both towards the notarization of one block and towards
         // the lock on another.
-        let other = self.cast.notarized.is_some_and(|(of, voted)| of == view && voted != block)
-            && !self.hooks.has(Flaw::FinalizeOther);
-        self.cast.finalized.is_none_or(|(last, _)| last < view) && !promised_not_to && !other
+        let notarized = self.overtaken.get(&view).copied().unwrap_or(self.notarized_in(view));
+        let other =
+            notarized.is_some_and(|voted| voted != block) && !self.hooks.has(Flaw::FinalizeOther);
+        let is_first = self.is_overtaken(view) || self.is_above_finalized(view);
+        is_first && !promised_not_to && !other
+    }
+
+    fn notarized_in(&self, view: View) -> Option<BlockHash> {
+        self.cast.notarized.filter(|(of, _)| *of == view).map(|(_, block)| block)
+    }
+
+    fn is_above_finalized(&self, view: View) -> bool {
+        self.cast.finalized.is_none_or(|(last, _)| last < view)
+    }
+
+    /// Notes that a certificate of the view `certified` ends the `current` one and those between.
+    /// Their notarizations may still arrive, and their finalization may need this validator's vote.
+    pub(super) fn overtake(&mut self, current: View, certified: View) {
+        let oldest = certified.0.saturating_sub(VIEW_WINDOW);
+        for view in (current.0.max(oldest)..certified.0).map(View) {
+            if self.is_above_finalized(view) {
+                self.overtaken.insert(view, self.notarized_in(view));
+            }
+        }
+        self.overtaken.retain(|view, _| view.0 >= oldest);
+    }
+
+    /// Whether it has [passed](Self::overtake) this view, and has not finalized it since.
+    pub(super) fn is_overtaken(&self, view: View) -> bool {
+        self.overtaken.contains_key(&view)
     }
 
     /// The block for which this validator last voted to notarize.
@@ -127,7 +158,11 @@ impl Ballot {
                 let last = self.cast.promises.entry(highest).or_insert(view);
                 *last = view.max(*last);
             }
-            Statement::Finalize { view, block } => self.cast.finalized = Some((view, block)),
+            Statement::Finalize { view, block } => {
+                self.overtaken.remove(&view);
+                // S2 compares each later nullify vote with the highest finalized view.
+                self.cast.finalized = self.cast.finalized.max(Some((view, block)));
+            }
         }
     }
 
@@ -144,6 +179,7 @@ impl Ballot {
     /// Drops promises that only cover views up to that of the latest finalized block.
     pub(super) fn settle(&mut self, finalized: View) {
         self.cast.promises.retain(|_, last| *last > finalized);
+        self.overtaken.retain(|view, _| *view > finalized);
     }
 }
 
@@ -192,6 +228,26 @@ mod tests {
         assert!(!ballot.may_nullify(View(6), View(4)));
         assert!(ballot.may_nullify(View(6), View(5)));
         assert!(!ballot.may_finalize(View(5), Y));
+    }
+
+    #[test]
+    fn an_overtaken_view_is_finalized_once_and_only_with_its_own_block() {
+        let mut ballot =
+            ballot(&[Statement::Notarize { view: View(3), block: X, time: BlockTime(0) }]);
+        ballot.overtake(View(3), View(5));
+        let finalize = |ballot: &mut Ballot, view, block| {
+            let statement = Statement::Finalize { view: View(view), block };
+            let is_allowed = ballot.allows(&statement);
+            if is_allowed {
+                let signature = Signature([0; 64]);
+                ballot.record(&Vote { voter: ValidatorIndex(0), statement, signature });
+            }
+            is_allowed
+        };
+        let votes = [(5, X), (2, X), (3, Y), (3, X), (3, X), (4, Y), (4, X)];
+        let allowed = votes.map(|(view, block)| finalize(&mut ballot, view, block));
+        assert_eq!(allowed, [true, false, false, true, false, true, false]);
+        assert!(!ballot.may_nullify(View(6), View(4)), "it has finalized view 5");
     }
 
     #[test]

@@ -1,5 +1,4 @@
-//! Branches of a chain whose validators have gone back in time (`docs/consensus.md`, "Going back in
-//! time").
+//! Branches of a chain whose validators have gone back in time (`docs/going-back.md`).
 //!
 //! Those validators [jump](super::jump) past every view that they can have used, so the branch with
 //! the higher views is the current one. A node halts on a block of a newer branch, and ignores

@@ -109,7 +109,7 @@ impl Consensus {
     pub(super) fn adopt(&mut self, certified: Certified) -> Certificate {
         let Certified { header, notarization, .. } = certified;
         self.tree.adopt(header);
-        self.absences.clear();
+        self.leaders.forget_absences();
         self.validating = None;
         if notarization.view > self.highest_view() {
             self.highest = Some(notarization.clone());

@@ -109,7 +109,7 @@ impl Consensus {
             barred: match self.memory {
                 Memory::Barred { maximum } => Some(maximum),
                 // A restart from this checkpoint must start the recovery again.
-                Memory::Asking { .. } => Some(UNKNOWN),
+                Memory::Asking => Some(UNKNOWN),
                 Memory::Intact => None,
             },
             overridden: self.overridden,

@@ -139,7 +139,7 @@ impl Consensus {
         // that out if this epoch continued after the others responded (docs/epochs.md, E10).
         let remembers = match self.memory {
             Memory::Intact => !self.is_unsure,
-            Memory::Asking { .. } => false,
+            Memory::Asking => false,
             Memory::Barred { maximum } => {
                 closing.last.view > maximum.next()
                     || self.has(Flaw::ClosingForgives) && self.highest_view() > maximum.next()
@@ -212,8 +212,7 @@ impl Consensus {
         self.checkpoint_every = before.checkpoint_every;
         self.checkpoint_wanted = before.checkpoint_wanted;
         self.sync = before.sync.renewed(self.now, claims_from);
-        self.absences = before.absences.renewed(&self.validators);
-        self.probation.is_disabled = before.probation.is_disabled;
+        self.leaders.continue_from(&before.leaders, &before.validators, &self.validators);
         self.diagnosis = before.diagnosis;
         self.diagnosis.demand_since = None;
         self.report(Finding::CatchUp(CatchUpStep::EpochEntered(closing.epoch)));
@@ -228,9 +227,9 @@ impl Consensus {
         // Views continue from the last ordinary block, which undoes a jump among closing blocks.
         if is_jump(closing.last.view, ended.end.block.header.view.max(before.view)) {
             let is_at_start = self.signer.is_some() && self.tree.root().view <= closing.last.view;
-            // A restart would cause no jump where faults are tolerated.
-            let must_wait = is_at_start && self.validators.faults() > 0;
-            self.jump.require(if must_wait { Doubt::Loss } else { Doubt::Restart });
+            // Backups may differ in this epoch's blocks too.
+            let is_restored = is_at_start && before.overridden && self.validators.faults() > 0;
+            self.jump.require(if is_restored { Doubt::Loss } else { Doubt::Restart });
         }
         self.is_unsure = !ended.remembers;
         // E10: the lost journal may have held votes of this epoch, so recovery starts over.

@@ -83,7 +83,7 @@ impl Consensus {
         let leaders = later.map(|view| (view, self.validators.leader(view)));
         // Each vote that goes only to an absent leader is lost until its retransmission.
         let present = move |(_, leader): &(View, ValidatorIndex)| {
-            self.index() == Some(*leader) || self.activity[usize::from(leader.0)].is_active(view)
+            self.index() == Some(*leader) || self.leaders[*leader].is_active(view)
         };
         leaders.filter(present).map(|(_, leader)| leader)
     }

@@ -6,6 +6,7 @@ use core::iter::successors;
 use super::round::Kind;
 use super::{Consensus, Demand, Statement};
 use crate::block::{BlockHash, Header, View};
+use crate::link::LinkId;
 use crate::time::Time;
 
 impl Consensus {
@@ -43,7 +44,7 @@ impl Consensus {
     /// Where votes are aggregated, a coin is recorded only two views later. After a nullify vote or
     /// an equivocation, the tip may not get its own finalization. A nullify vote for the current
     /// view also means that the view may be unable to succeed, which is better found out now than
-    /// with the next transaction. Older releases cast one if no successor follows.
+    /// with the next transaction.
     pub(crate) fn wants_successor(&self) -> bool {
         let tip = self.tip();
         let first = if tip.hash == self.tree.root_hash() { self.view } else { tip.view };
@@ -59,6 +60,17 @@ impl Consensus {
         let Statement::Notarize { time, .. } = own.statement else { return None };
         let lead_ms = time.0.saturating_sub(tip.median_time().0);
         (u128::from(lead_ms) > self.pacemaker.base_timeout().as_millis()).then_some(lead_ms)
+    }
+
+    /// While this voter has something to order and lacks the proposal: when that is due, and the route
+    /// to the leader. A radio link cannot spare the time for a reminder.
+    pub(crate) fn awaited_proposal(&self) -> Option<(Time, LinkId)> {
+        let is_waiting = self.demand.content
+            && self.signer.is_some()
+            && !self.sync.has_radio
+            && self.rounds.get(&self.view).is_none_or(|round| round.proposal.is_none());
+        let due_at = self.pacemaker.proposal_due_at().filter(|_| is_waiting)?;
+        Some((due_at, self.route_to_validator(self.validators.leader(self.view))?))
     }
 
     /// Whether any validator has nullified the current view.

@@ -1,7 +1,7 @@
 //! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured
-//! views of honest leaders within bounds, doubles while views fail, and shrinks again as they succeed.
+//! views of honest leaders within bounds, and doubles until such a leader's block is final.
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -19,10 +19,9 @@ pub(super) struct Pacemaker {
     /// When this view first had something to order, which starts its timeout.
     busy_since: Option<Time>,
     lengths: ViewLengths,
-    /// Failed views minus later successful ones.
-    failures: u32,
-    /// Whether the timeout has doubled since the last successful view.
-    has_doubled: bool,
+    backoff: Backoff,
+    /// The doublings of the current view's timeout.
+    doublings: u32,
     rotation: Rotation,
     /// When the short idle time last became applicable.
     brisk_from: Time,
@@ -43,10 +42,35 @@ pub(super) enum Ending {
     Notarized,
     /// Nullified long before the timeout, which therefore was not too short.
     Skipped,
-    /// Nullified at about the timeout, so votes travel quickly.
+    /// Nullified at about the timeout.
     TimedOut,
-    /// Nullified well after the timeout.
-    Nullified,
+    /// Nullified well after the timeout, which shows that votes travel slowly.
+    Overdue,
+}
+
+/// The views since f + 1 leaders have had final blocks. Fewer may all be faulty.
+#[derive(Clone, Debug, Default)]
+struct Backoff {
+    /// The leaders that have had a final block since.
+    leaders: BTreeSet<ValidatorIndex>,
+    /// The views that have no final block, except skipped ones.
+    unfinalized: u32,
+    /// The views that have ended well after their timeout.
+    overdue: u32,
+    /// The number of views whose finalization is normally still on its way.
+    in_flight: u32,
+}
+
+impl Backoff {
+    /// Any f + 1 views include an honest leader's. One overdue view says as much about the links.
+    fn doublings(&self, faults: usize) -> u32 {
+        let failed = self.unfinalized.saturating_sub(self.in_flight);
+        (failed / (faults as u32 + 1)).max(self.overdue)
+    }
+
+    fn end(&mut self, unfinalized: u32) {
+        *self = Self { unfinalized, in_flight: self.in_flight, ..Self::default() };
+    }
 }
 
 /// The length of each leader's notarized views, counted from [`Pacemaker::busy_since`].
@@ -96,16 +120,18 @@ impl Pacemaker {
     pub(super) fn new(config: Config, validators: &ValidatorSet, epoch: Epoch, now: Time) -> Self {
         let (count, faults) = (validators.len(), validators.faults());
         let initial = config.timeout_initial / TIMEOUT_PER_TYPICAL_VIEW;
-        // A faulty gatherer can also delay the certificate of the leader before it.
-        let untrusted = if config.gathers(count, epoch) { 2 * faults } else { faults };
+        // A faulty gatherer can also delay the certificate of the leader before it. A finalization
+        // comes from the leader after the next.
+        let (untrusted, in_flight) =
+            if config.gathers(count, epoch) { (2 * faults, 3) } else { (faults, 1) };
         let by_leader = vec![None; count];
         let mut pacemaker = Self {
             config,
             entered_at: now,
             busy_since: None,
             lengths: ViewLengths { by_leader, initial, untrusted, typical: initial },
-            failures: 0,
-            has_doubled: false,
+            backoff: Backoff { in_flight, ..Backoff::default() },
+            doublings: 0,
             rotation: Rotation { validators: count, faults, views: VecDeque::new() },
             brisk_from: now,
             successes: 0,
@@ -130,50 +156,55 @@ impl Pacemaker {
         // An overdue proposal restarts the timer, but does not undo the wait for it.
         if now < start.min(self.idle_until(brisk)) + self.timeout() / 2 {
             Ending::Skipped
-        } else if now < start + self.grace() {
+        } else if now < start + self.overdue_after() {
             Ending::TimedOut
         } else {
-            Ending::Nullified
+            Ending::Overdue
         }
     }
 
     /// Resets the timers when the node enters a new view. `leader` has led the one that it leaves.
-    pub(super) fn enter(&mut self, now: Time, leader: ValidatorIndex, ending: Ending) {
+    /// A node that `lags` has yet to fetch or execute blocks, and cannot tell which are final.
+    pub(super) fn enter(&mut self, now: Time, leader: ValidatorIndex, ending: Ending, lags: bool) {
         let length = self.busy_since.map(|since| now.since(since));
         let is_late = length.is_some_and(|length| length > self.timeout());
-        let is_prompt = length.is_some_and(|length| length < self.grace());
+        let is_overdue = ending == Ending::Overdue
+            || ending == Ending::Notarized && length >= Some(self.overdue_after());
         if let (Some(length), Ending::Notarized) = (length, ending) {
             // A late view may span an outage, so only a lower bound of its length is known (Karn's
             // algorithm). Without even that, quick views in between could undo every doubling.
             self.lengths.record(leader, if is_late { self.base_timeout() } else { length });
         }
         self.rotation.push(is_late || ending != Ending::Notarized);
-        match ending {
-            Ending::Notarized if !is_late => {
-                self.has_doubled = false;
-                self.failures = self.failures.saturating_sub(1);
-                self.successes = self.successes.saturating_add(1);
-                self.latest = length.unwrap_or(self.latest);
-            }
-            Ending::Skipped => {}
-            // A faulty leader can get this late without losing its turn. If honest ones are too,
-            // their lengths raise the timeout.
-            Ending::Notarized if is_prompt && self.has_few_failures() => {
-                self.successes = 0;
-            }
-            // Otherwise f faulty leaders in a row would cost 2^f timeouts.
-            Ending::Notarized | Ending::TimedOut if self.has_doubled && self.has_few_failures() => {
-            }
-            Ending::Notarized | Ending::TimedOut | Ending::Nullified => {
-                self.has_doubled = true;
-                // Liveness needs a timeout above the real delay, which a failed view does not
-                // reveal.
-                self.failures = (self.failures + 1).min(MAX_DOUBLINGS);
-                self.successes = 0;
-            }
+        let is_in_time = ending == Ending::Notarized && !is_late;
+        if is_in_time {
+            self.successes = self.successes.saturating_add(1);
+            self.latest = length.unwrap_or(self.latest);
+        } else if ending != Ending::Skipped {
+            self.successes = 0;
         }
+        let Backoff { unfinalized, overdue, .. } = &mut self.backoff;
+        let is_exempt = ending == Ending::Skipped || is_in_time && lags;
+        *unfinalized = unfinalized.saturating_add((!is_exempt).into());
+        *overdue = overdue.saturating_add(is_overdue.into());
+        self.doublings = self.backoff.doublings(self.rotation.faults);
         self.busy_since = None;
         self.rearm(now);
+    }
+
+    /// Records a final block of `leader`, since whose view this node has left `later_views`.
+    pub(super) fn on_final(&mut self, leader: ValidatorIndex, later_views: u64) {
+        let backoff = &mut self.backoff;
+        backoff.unfinalized = backoff.unfinalized.saturating_sub(1);
+        backoff.leaders.insert(leader);
+        if backoff.leaders.len() > self.rotation.faults {
+            backoff.end(backoff.unfinalized.min(later_views.try_into().unwrap_or(u32::MAX)));
+        }
+    }
+
+    /// Ends the backoff without any final block, which is a planted flaw.
+    pub(super) fn end_backoff(&mut self) {
+        self.backoff.end(0);
     }
 
     /// Starts the view timeout, unless it is running, because there is something to order.
@@ -218,12 +249,19 @@ impl Pacemaker {
 
     /// Δ: how long a view may take once there is something to agree on.
     pub(super) fn timeout(&self) -> Duration {
-        (self.base_timeout() * (1 << self.failures)).min(self.config.timeout_max)
+        let factor = 2_u32.saturating_pow(self.doublings);
+        self.base_timeout().saturating_mul(factor).min(self.config.timeout_max)
     }
 
-    /// The time within which a view that has failed must end to show that votes travel quickly.
-    fn grace(&self) -> Duration {
-        self.timeout() * 5 / 4
+    /// The length from which a view is overdue. If its nullify votes took half of Δ, so would each
+    /// of the two hops of a notarization.
+    fn overdue_after(&self) -> Duration {
+        self.timeout() * 3 / 2
+    }
+
+    /// When a voter starts to suspect that the leader lacks what it wants to see ordered.
+    pub(super) fn proposal_due_at(&self) -> Option<Time> {
+        Some(self.busy_since? + (self.base_timeout() / 6).min(MAX_PROPOSAL_WAIT))
     }
 
     /// Δ without the doublings for failed views.
@@ -310,215 +348,9 @@ const REPEAT_EACH: Duration = Duration::from_millis(100);
 /// Δ as a multiple of the typical length of a view.
 const TIMEOUT_PER_TYPICAL_VIEW: u32 = 4;
 
-/// Maximum number of doublings of the timeout.
-const MAX_DOUBLINGS: u32 = 6;
+/// The longest wait for a proposal before a voter sends the leader a transaction. The wait is part of
+/// the view's length, and so must not keep growing with Δ.
+const MAX_PROPOSAL_WAIT: Duration = Duration::from_millis(150);
 
 #[cfg(test)]
-mod tests {
-    use super::super::cluster::validators;
-    use super::*;
-
-    const FIRST: ValidatorIndex = ValidatorIndex(0);
-
-    /// A new pacemaker for this many validators.
-    fn among(count: usize) -> Pacemaker {
-        Pacemaker::new(Config::default(), &validators(count), Epoch(1), Time::ZERO)
-    }
-
-    #[test]
-    fn timeout_doubles_on_failure_and_recovers_on_success() {
-        let config = Config::default();
-        let mut pacemaker = among(1);
-        let first = pacemaker.timeout();
-        pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
-        assert_eq!(pacemaker.timeout(), first * 2);
-        pacemaker.enter(Time::ZERO, FIRST, Ending::Notarized);
-        assert_eq!(pacemaker.timeout(), first);
-        for _ in 0..100 {
-            pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
-        }
-        assert_eq!(pacemaker.timeout(), config.timeout_max);
-    }
-
-    /// The timeouts in seconds after views of ten validators that were nullified after these
-    /// percentages of their timeouts.
-    fn timeouts_after<const N: usize>(percentages: [u32; N]) -> [u64; N] {
-        let mut now = Time::ZERO;
-        let mut pacemaker = among(10);
-        percentages.map(|percent| {
-            pacemaker.busy(now);
-            now = now + pacemaker.timeout() * percent / 100;
-            pacemaker.enter(now, FIRST, pacemaker.nullified_at(now, false));
-            pacemaker.timeout().as_secs()
-        })
-    }
-
-    #[test]
-    fn a_skipped_view_does_not_double_the_timeout() {
-        assert_eq!(timeouts_after([0, 49, 0, 0, 50]), [1, 1, 1, 1, 2]);
-    }
-
-    #[test]
-    fn up_to_2f_failures_in_a_row_double_the_timeout_once_unless_votes_are_slow() {
-        assert_eq!(timeouts_after([124; 8]), [2, 2, 2, 2, 2, 2, 4, 8]);
-        assert_eq!(timeouts_after([125; 3]), [2, 4, 8]);
-        assert_eq!(timeouts_after([0, 0, 0, 0, 0, 101, 101])[5..], [2, 4], "skipped views count");
-    }
-
-    /// The longest timeout in milliseconds, from the third of twenty rotations on. The views of slow
-    /// leaders are notarized `overdue_ms` after the timeout, and the others take 100 ms.
-    fn longest_timeout(count: usize, is_slow: impl Fn(usize) -> bool, overdue_ms: u64) -> u128 {
-        let (mut pacemaker, mut now) = (among(count), Time::ZERO);
-        let timeouts = (0..count).cycle().take(20 * count).map(|leader| {
-            let slow = pacemaker.timeout() + Duration::from_millis(overdue_ms);
-            pacemaker.busy(now);
-            now = now + if is_slow(leader) { slow } else { Duration::from_millis(100) };
-            pacemaker.enter(now, ValidatorIndex(leader as u16), Ending::Notarized);
-            pacemaker.timeout().as_millis()
-        });
-        timeouts.skip(2 * count).max().unwrap()
-    }
-
-    #[test]
-    fn only_more_than_f_slow_leaders_keep_raising_the_timeout() {
-        for count in [4, 7, 10, 31, 100] {
-            let faults = (count - 1) / 3;
-            for (overdue_ms, expected) in [(0, 400), (1, 400), (300, 800)] {
-                let spread = longest_timeout(count, |leader| leader % 3 == 1, overdue_ms);
-                let adjacent = longest_timeout(count, |leader| leader < faults, overdue_ms);
-                assert_eq!([spread, adjacent], [expected; 2], "{count}, {overdue_ms} ms");
-                if count < Config::default().gathers_from {
-                    assert_eq!(
-                        longest_timeout(count, |leader| leader <= faults, overdue_ms),
-                        30_000
-                    );
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn f_slow_leaders_that_are_also_slow_gatherers_do_not_raise_the_timeout() {
-        let longest = [66, 67].map(|slow| longest_timeout(100, |leader| leader < slow, 0));
-        assert_eq!(longest, [400, 30_000]);
-    }
-
-    #[test]
-    fn an_overdue_proposal_does_not_hide_a_timeout() {
-        let mut pacemaker = among(1);
-        let now = pacemaker.times_out_at(true);
-        pacemaker.busy(now);
-        assert_eq!(pacemaker.nullified_at(now, true), Ending::TimedOut);
-    }
-
-    #[test]
-    fn a_view_that_spans_an_outage_only_doubles_the_timeout() {
-        let mut pacemaker = among(4);
-        let first = pacemaker.timeout();
-        pacemaker.busy(Time::ZERO);
-        pacemaker.enter(Time::ZERO + Duration::from_secs(120), FIRST, Ending::Notarized);
-        assert_eq!((pacemaker.base_timeout(), pacemaker.timeout()), (first, first * 2));
-    }
-
-    #[test]
-    fn the_timeout_outgrows_slow_views_within_a_rotation() {
-        let length = Duration::from_secs(6);
-        let late_views = |count: u32| {
-            let mut pacemaker = among(count as usize);
-            let late = (0..200).filter(|view| {
-                let is_late = pacemaker.timeout() < length;
-                let leader = ValidatorIndex((view % count) as u16);
-                pacemaker.busy(Time::ZERO + length * *view);
-                pacemaker.enter(Time::ZERO + length * (view + 1), leader, Ending::Notarized);
-                is_late
-            });
-            late.last()
-        };
-        assert_eq!([1, 4, 10, 31].map(late_views), [0, 3, 7, 20].map(Some));
-    }
-
-    #[test]
-    fn the_timeout_outgrows_slow_views_that_alternate_with_instant_ones() {
-        // One of two validators waits a round trip as the leader, and not at all as the voter.
-        let mut pacemaker = among(2);
-        let round_trip = Duration::from_millis(1_600);
-        let late = (0..50).filter(|turn| {
-            let is_late = pacemaker.timeout() < round_trip;
-            let end = Time::ZERO + round_trip * (turn + 1);
-            for (leader, start) in [(0, Time::ZERO + round_trip * *turn), (1, end)] {
-                pacemaker.busy(start);
-                pacemaker.enter(end, ValidatorIndex(leader), Ending::Notarized);
-            }
-            is_late
-        });
-        assert_eq!(late.collect::<Vec<_>>(), [0]);
-    }
-
-    #[test]
-    fn headroom_needs_a_run_of_successful_views_and_a_quick_last_one() {
-        let mut pacemaker = among(1);
-        let mut now = Time::ZERO;
-        let mut after = |views: u32, millis, ending| {
-            for _ in 0..views {
-                pacemaker.busy(now);
-                now = now + Duration::from_millis(millis);
-                pacemaker.enter(now, FIRST, ending);
-            }
-            pacemaker.has_headroom()
-        };
-        assert!(!after(STEADY_VIEWS - 1, 10, Ending::Notarized));
-        assert!(after(1, 10, Ending::Notarized));
-        assert!(!after(1, 10, Ending::Nullified));
-        assert!(!after(STEADY_VIEWS - 1, 10, Ending::Notarized));
-        assert!(after(50, 10, Ending::Notarized));
-        assert!(!after(1, 150, Ending::Notarized), "twice as long would time out");
-        assert!(after(50, 150, Ending::Notarized), "the timeout has adapted");
-        assert!(!after(50, 600, Ending::Notarized));
-    }
-
-    #[test]
-    fn the_timeout_for_neighbours_grows_with_the_views_within_bounds() {
-        let config = Config::default();
-        let mut pacemaker = among(1);
-        assert_eq!(pacemaker.reply_timeout(), config.answer_timeout);
-        pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified);
-        assert_eq!(pacemaker.reply_timeout(), config.answer_timeout * 2);
-        (0..10).for_each(|_| pacemaker.enter(Time::ZERO, FIRST, Ending::Nullified));
-        assert_eq!(pacemaker.reply_timeout(), config.answer_timeout * REPLY_TIMEOUT_FACTOR);
-        assert_eq!(pacemaker.certificate_timeout(), config.timeout_max / 8);
-    }
-
-    #[test]
-    fn rebroadcast_interval_grows_with_validator_count() {
-        let mut pacemaker = among(1);
-        let at = |millis| Time::ZERO + Duration::from_millis(millis);
-        assert!(pacemaker.may_rebroadcast(at(0), 300), "it may have been restarted");
-        assert!(!pacemaker.may_rebroadcast(at(29_999), 300));
-        assert!(pacemaker.may_rebroadcast(at(29_999), 100));
-        pacemaker.broadcast(at(30_000));
-        assert!(!pacemaker.may_rebroadcast(at(59_999), 300));
-        assert!(pacemaker.may_rebroadcast(at(60_000), 300));
-        assert!(pacemaker.may_rebroadcast(at(60_400), 4));
-    }
-
-    #[test]
-    fn idle_view_times_out_after_its_idle_interval() {
-        let config = Config::default();
-        let mut pacemaker = among(1);
-        let timeout = pacemaker.timeout();
-        assert_eq!(pacemaker.times_out_at(false), Time::ZERO + config.idle_quiet + timeout);
-        pacemaker.busy(Time::ZERO + Duration::from_millis(3));
-        assert_eq!(pacemaker.times_out_at(false), Time::ZERO + Duration::from_millis(3) + timeout);
-    }
-
-    #[test]
-    fn new_link_cuts_the_retransmission_backoff_short_and_never_extends_it() {
-        let config = Config::default();
-        let mut pacemaker = among(1);
-        (0..10).for_each(|_| pacemaker.resent(Time::ZERO));
-        assert_eq!(pacemaker.resend_at(), Time::ZERO + config.resend_max);
-        pacemaker.hurry(Time::ZERO);
-        pacemaker.hurry(Time::ZERO + Duration::from_millis(100));
-        assert_eq!(pacemaker.resend_at(), Time::ZERO + config.answer_timeout);
-    }
-}
+mod tests;

@@ -1,14 +1,13 @@
-//! Leaders whose views keep timing out lose their turn for a while (`docs/consensus.md`, L2 to L5).
+//! Leaders whose views keep timing out lose their turn for a while (`docs/timeouts.md`, L2 to L5).
 //!
 //! This is local policy. It only makes a validator nullify a view early, which S2 always allows.
 //! Its clock is the time of the tip, so that validators end a probation in the same view.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Consensus, ValidatorSet};
-use crate::block::{ValidatorIndex, View};
+use crate::block::{Header, ValidatorIndex, View};
 use crate::hooks::LaterFlaw;
 use crate::time::BlockTime;
 
@@ -42,19 +41,10 @@ pub enum SkipCause {
     Equivocation,
 }
 
-/// The timeouts of this epoch's leaders.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Probation {
-    records: BTreeMap<ValidatorIndex, Record>,
-    /// The last view that this node has left while its leader was on probation.
-    pub(super) last_skipped: Option<View>,
-    /// Set only in simulations.
-    pub(super) is_disabled: bool,
-}
-
+/// The views of one leader that have timed out.
 #[derive(Clone, Copy, Debug, Default)]
-struct Record {
-    timeouts: u32,
+pub(super) struct Timeouts {
+    count: u32,
     latest: BlockTime,
     /// The end of the probation.
     until: BlockTime,
@@ -62,30 +52,27 @@ struct Record {
     undated: Option<(View, bool)>,
 }
 
-impl Probation {
-    /// Starts recent probations again at a final block's `time`, which is that of the votes in the
-    /// view `parent`. Block time stands still while views fail, so a pause would use them up.
-    pub(super) fn on_block(&mut self, parent: View, time: BlockTime, validators: &ValidatorSet) {
-        for (leader, record) in &mut self.records {
-            if let Some((_, is_skipped)) = record.undated.take_if(|(view, _)| *view < parent) {
-                record.latest = time;
-                if is_skipped {
-                    record.until = record.until.max(next_review(validators, *leader, time));
-                }
+impl Timeouts {
+    /// Starts a recent probation again at a final block's time, which is that of the votes for its
+    /// parent. Block time stands still while views fail, so a pause would use the probation up.
+    pub(super) fn on_block(&mut self, header: &Header, leader: ValidatorIndex, set: &ValidatorSet) {
+        let dated = self.undated.take_if(|(view, _)| *view < header.parent.view);
+        if let Some((_, is_skipped)) = dated {
+            self.latest = header.time;
+            if is_skipped {
+                self.until = self.until.max(next_review(set, leader, header.time));
             }
         }
     }
-}
 
-impl Record {
     /// L2: counts a timeout at `time`, and returns whether it follows an earlier one.
     fn add_timeout(&mut self, time: BlockTime) -> bool {
         if time > self.latest.plus_millis(MEMORY_MS) {
-            self.timeouts = 0;
+            self.count = 0;
         }
-        self.timeouts = self.timeouts.saturating_add(1);
+        self.count = self.count.saturating_add(1);
         self.latest = time;
-        self.timeouts > 1
+        self.count > 1
     }
 }
 
@@ -122,7 +109,7 @@ impl Consensus {
         let counts = has_timed_out || self.accused.contains(&self.validators.leader(self.view));
         match self.skip_cause() {
             Some(SkipCause::Timeouts | SkipCause::Equivocation) => {
-                self.probation.last_skipped = Some(self.view);
+                self.leaders.last_skipped = Some(self.view);
             }
             None if counts && self.uses_probation() => self.count_timeout(),
             Some(SkipCause::Absent) | None => {}
@@ -132,7 +119,7 @@ impl Consensus {
     fn count_timeout(&mut self) {
         let leader = self.validators.leader(self.view);
         let time = self.tip_time().unwrap_or(self.finalized().time);
-        let record = self.probation.records.entry(leader).or_default();
+        let record = &mut self.leaders[leader].timeouts;
         let is_skipped = record.add_timeout(time) || self.accused.contains(&leader);
         record.undated = Some((self.view, is_skipped));
         if is_skipped {
@@ -144,19 +131,15 @@ impl Consensus {
     }
 
     fn on_probation(&self, validator: ValidatorIndex) -> Option<SkippedLeader> {
-        let records = &self.probation.records;
-        let record =
-            records.get(&validator).filter(|record| record.until > self.finalized().time)?;
-        let time = self.tip_time()?;
+        let record = &self.leaders[validator].timeouts;
+        let time = (record.until > self.finalized().time).then(|| self.tip_time())??;
         if time >= record.until || !self.uses_probation() {
             return None;
         }
         // L4: at most f are skipped. Validators that are down or have more timeouts come first.
-        let comes_first = |other: &ValidatorIndex| match records.get(other) {
-            Some(theirs) if time < theirs.until => {
-                (theirs.timeouts, *other) > (record.timeouts, validator)
-            }
-            Some(_) | None => self.is_down(*other),
+        let comes_first = |other: &ValidatorIndex| match &self.leaders[*other].timeouts {
+            theirs if time < theirs.until => (theirs.count, *other) > (record.count, validator),
+            _ => self.is_down(*other),
         };
         if self.validators.indexes().filter(comes_first).count() >= self.validators.faults() {
             return None;
@@ -172,7 +155,7 @@ impl Consensus {
     fn uses_probation(&self) -> bool {
         self.view.0.saturating_sub(self.finalized().view.0) <= self.validators.len() as u64
             && self.pacemaker.has_few_failures()
-            && !self.probation.is_disabled
+            && !self.leaders.keeps_all_turns
             && !self.validators.hooks().has_later(LaterFlaw::NoProbation)
     }
 
@@ -182,7 +165,7 @@ impl Consensus {
 
     #[cfg(feature = "simulation")]
     pub(crate) const fn disable_probation(&mut self) {
-        self.probation.is_disabled = true;
+        self.leaders.keeps_all_turns = true;
     }
 }
 
@@ -210,7 +193,7 @@ mod tests {
 
     #[test]
     fn probation_follows_each_timeout_but_the_first_in_a_minute() {
-        let mut record = Record::default();
+        let mut record = Timeouts::default();
         let skips = [0, 1, 7, 67, 128].map(|at| record.add_timeout(BlockTime(at * 1_000)));
         assert_eq!(skips, [false, true, true, true, false]);
     }
@@ -241,14 +224,17 @@ mod tests {
             assert_eq!(node.skip_cause(), None);
             node.judge_leader(true);
         }
-        assert_eq!(node.probation.records.values().map(|it| it.timeouts).sum::<u32>(), 2);
+        assert_eq!(
+            node.validators.indexes().map(|it| node.leaders[it].timeouts.count).sum::<u32>(),
+            2
+        );
     }
 
     #[test]
     fn nobody_is_on_probation_while_only_f_leaders_succeed() {
         let mut node = after_timeouts(4, &[2]);
         let skips = [(); 3].map(|()| {
-            node.pacemaker.enter(Time::ZERO, ValidatorIndex(0), Ending::Skipped);
+            node.pacemaker.enter(Time::ZERO, ValidatorIndex(0), Ending::Skipped, false);
             node.skip_cause().is_some()
         });
         assert_eq!(skips, [true, true, false]);
@@ -261,9 +247,11 @@ mod tests {
         let start = node.finalized().time;
         let end = next_review(&node.validators, leader, start.plus_millis(80_000));
         for (parent, time) in [(0, start), (2, end), (3, end.plus_millis(500))] {
-            node.probation.on_block(View(parent), time, &node.validators);
+            let mut header = Header { time, ..*node.finalized() };
+            header.parent.view = View(parent);
+            node.leaders.on_block(&header, &node.validators);
         }
-        let mut record = node.probation.records[&leader];
+        let mut record = node.leaders[leader].timeouts;
         assert_eq!((record.until, record.add_timeout(end)), (end.plus_millis(REVIEW_MS), true));
     }
 

@@ -246,8 +246,8 @@ impl Consensus {
         if !self.is_justified(&block) || self.execute_up_to(&hash) != Some(Verdict::Valid) {
             return;
         }
-        if self.unwanted == Some(hash) || block.header.commitments.has_rolls && self.refuses_rolls()
-        {
+        // J1: players may know this view's coin.
+        if self.unwanted == Some(hash) || block.header.commitments.has_rolls && self.is_in_doubt() {
             return;
         }
         self.candidate = None;
@@ -458,8 +458,9 @@ impl Consensus {
         let closing = if ordinary < path.len() { self.tree.block(&hash).cloned() } else { None };
         for (at, (hash, notarization)) in path[..ordinary].iter().zip(notarizations).enumerate() {
             let block = self.tree.finalize(hash);
-            self.absences.on_block(&block.header, &self.validators);
-            self.probation.on_block(block.header.parent.view, block.header.time, &self.validators);
+            self.leaders.on_block(&block.header, &self.validators);
+            let later_views = self.view.0.saturating_sub(block.header.view.next().0);
+            self.pacemaker.on_final(self.validators.leader(block.header.view), later_views);
             let finalization = self
                 .rounds
                 .get(&block.header.view)

@@ -97,6 +97,7 @@ impl Consensus {
             }
             Entry::Barred { maximum } => {
                 self.memory = Memory::Barred { maximum };
+                self.jump.end_doubt();
                 self.overridden = false;
             }
             Entry::Overridden => {
@@ -204,7 +205,7 @@ impl Consensus {
         self.tree.set_verdict(&hash, Verdict::Valid);
         let header = self.tree.finalize(&hash).header;
         let view = header.view;
-        self.absences.on_block(&header, &self.validators);
+        self.leaders.on_block(&header, &self.validators);
         self.restore_notarization(&notarization);
         self.jump.final_notarization = Some(notarization);
         self.ballot.settle(view);

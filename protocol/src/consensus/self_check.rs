@@ -5,7 +5,7 @@ use super::Consensus;
 use super::round::{Kind, Round};
 use crate::block::View;
 use crate::link::LinkId;
-use crate::self_check::{Checked, counted, ensure};
+use crate::self_check::{Checked, ensure};
 
 /// The distance from the current view up to which votes are stored.
 const VIEW_WINDOW: u64 = 64;
@@ -23,7 +23,6 @@ impl Consensus {
             self.check_window(*view, round)?;
             self.check_evidence(round)?;
         }
-        counted("validators with an activity record", self.activity.len(), self.validators.len())?;
         if let Some(parked) = self.parked.front() {
             ensure!(!self.journal.is_durable(parked.position), "a durable vote is not sent");
         }

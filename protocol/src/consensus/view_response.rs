@@ -1,4 +1,4 @@
-//! Responding to validators that lost their journal (see [`amnesia`](super::amnesia)).
+//! Responding to another validator's [survey](super::survey).
 //!
 //! Every validator responds, but only the requester needs the response. A response therefore
 //! follows the request's path in reverse; each hop forwards one response per validator each time it
@@ -7,13 +7,13 @@
 //! at most every n · 200 ms, for the requester that has had the fewest so far. Thus f hostile
 //! validators that keep inquiring can delay an honest one but not starve it.
 //!
-//! Only each validator's latest request is stored. An attacker who recorded one from an earlier
-//! journal loss can replay it and disrupt the responses.
+//! Only each validator's latest request is stored. Anybody who has recorded earlier ones can replay
+//! them and disrupt the responses, so a request on its author's own link bypasses the backoff.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use super::amnesia::{ViewRequest, ViewResponse, pause};
+use super::amnesia::{ViewRequest, ViewResponse};
 use super::{Consensus, Message, Output};
 use crate::block::ValidatorIndex;
 use crate::link::LinkId;
@@ -32,12 +32,22 @@ const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 /// for each one, and a faulty validator can sign any number of them.
 const VIEW_REQUEST_INTERVAL: Duration = Duration::from_millis(200);
 
+/// Maximum number of doublings of the delay between responses to one validator.
+const DOUBLINGS: u32 = 5;
+
+/// The delay after `times` responses, with exponential backoff.
+fn pause(first: Duration, times: u32) -> Duration {
+    first * (1 << times.min(DOUBLINGS))
+}
+
 /// Each validator's latest request, and the rate limits on responses.
 #[derive(Clone, Debug)]
 pub(super) struct ViewResponses {
     asked: BTreeMap<ValidatorIndex, Asked>,
     /// When each validator's next request may be relayed.
     next_view_request: BTreeMap<ValidatorIndex, Time>,
+    /// When each validator may next be answered on its own link in spite of the backoff.
+    next_direct: BTreeMap<ValidatorIndex, Time>,
     /// When the next response may be broadcast.
     broadcast_at: Time,
     /// When the last response would have been relayed at an even rate.
@@ -70,11 +80,26 @@ fn is_new_request(now: Time, answered: Time, reply_timeout: Duration) -> bool {
     now.since(answered) >= pause(reply_timeout * 4, u32::MAX)
 }
 
+/// Whether a requester's interval has passed. If so, starts a new one.
+fn take_turn(
+    next: &mut BTreeMap<ValidatorIndex, Time>,
+    now: Time,
+    requester: ValidatorIndex,
+) -> bool {
+    let next = next.entry(requester).or_insert(now);
+    let is_due = *next <= now;
+    if is_due {
+        *next = now + VIEW_REQUEST_INTERVAL;
+    }
+    is_due
+}
+
 impl ViewResponses {
     pub(super) const fn new(attempt: u8) -> Self {
         Self {
             asked: BTreeMap::new(),
             next_view_request: BTreeMap::new(),
+            next_direct: BTreeMap::new(),
             broadcast_at: Time::ZERO,
             relays_at: Time::ZERO,
             attempt,
@@ -83,12 +108,7 @@ impl ViewResponses {
 
     /// Whether a validator's request may be relayed now. If so, starts a new interval.
     pub(super) fn may_relay_view_request(&mut self, now: Time, requester: ValidatorIndex) -> bool {
-        let next = self.next_view_request.entry(requester).or_insert(now);
-        let is_due = *next <= now;
-        if is_due {
-            *next = now + VIEW_REQUEST_INTERVAL;
-        }
-        is_due
+        take_turn(&mut self.next_view_request, now, requester)
     }
 
     /// Lets a validator that has just connected have a response at once.
@@ -190,7 +210,10 @@ impl Consensus {
             return;
         }
         let (now, reply_timeout) = (self.now, self.pacemaker.reply_timeout());
-        let Some(times) = self.view_responses.answer(now, requester, reply_timeout) else { return };
+        let is_direct = self.validator_on(link) == Some(requester)
+            && take_turn(&mut self.view_responses.next_direct, now, requester);
+        let times = self.view_responses.answer(now, requester, reply_timeout);
+        let Some(times) = times.or(is_direct.then_some(0)) else { return };
         let Some(view_response) = self.send_view_response(requester, nonce) else { return };
         let neighbour = self.route_to_validator(requester);
         let (link, message) = (neighbour.unwrap_or(link), Message::Answer(view_response));

@@ -36,7 +36,7 @@ impl Dice {
     }
 
     /// Maps a stream of uniform bytes to dice: the first byte below 252 decides, so that every
-    /// outcome is equally likely (`docs/consensus.md`, "The coin").
+    /// outcome is equally likely (`docs/dice.md`, "The coin").
     ///
     /// # Panics
     ///

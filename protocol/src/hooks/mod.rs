@@ -181,8 +181,10 @@ pub enum LaterFlaw {
     TimerIgnoresRecords,
     /// A validator whose finalize vote went only to an aggregator never broadcasts its coin share.
     SharesStayWithGatherer,
-    /// A restored validator waits for ever for an older release to join its jump.
-    NoJumpFallback,
+    /// One of four or more validators takes a journal that looks complete to be current.
+    RestartTrusted,
+    /// A notarized view ends the backoff of the view timeout, even if no block becomes final.
+    NotarizationEndsBackoff,
     /// A validator proposes and votes for rolls although it holds a pending complaint.
     ComplaintIgnored,
     /// A validator that refuses a roll for a complaint does not send that to the others.

@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use super::{LightNode, LightSetup, Node, Relay, RelaySetup};
+use crate::block::View;
 use crate::hooks::{Hooks, Simulation};
 use crate::identity::{Address, Keypair, NetworkId, ProofOfWork};
 use crate::session::LocalIdentity;
@@ -45,6 +46,11 @@ impl Node {
     /// The present timeout of a view.
     pub fn view_timeout(&self) -> Duration {
         self.consensus.view_timeout()
+    }
+
+    /// The view of the highest notarized block, if this node has the block.
+    pub fn tip_view(&self) -> Option<View> {
+        self.consensus.header(&self.consensus.tip().hash).map(|header| header.view)
     }
 
     /// When the current view times out, unless something to order starts its timer earlier.

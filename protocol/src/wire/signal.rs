@@ -96,9 +96,6 @@ impl SupportedRules {
     }
 }
 
-/// The offer to jump of release 0.5.0 is sent as a request for a certificate above this view.
-pub(crate) const OPEN_OFFER_VIEW: u64 = u64::MAX;
-
 /// A signed offer to jump, sent as a validator's view response to itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct JumpOffer {

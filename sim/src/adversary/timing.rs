@@ -11,6 +11,7 @@ use bitcraps_protocol::consensus::{Message, Statement, Vote};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::node::Node;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
@@ -22,6 +23,7 @@ const OVERDUE: &str = "overdue-leader";
 const HIDING: &str = "hide-transaction";
 const DELAYING: &str = "delay-next-leader";
 const STALLING: &str = "stall-next-voter";
+pub(crate) const STARVING: &str = "starve-finality";
 pub(super) const ADJACENT_PUNCTUAL: &str = "adjacent-punctual";
 pub(super) const ADJACENT_OVERDUE: &str = "adjacent-overdue";
 
@@ -103,7 +105,22 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
             rule(On::Answer, 1_000, Act::Drop),
         ]),
     ),
+    strategy(
+        44,
+        STARVING,
+        "notarizes but never finalizes, while the network delays each leader's votes to its timeout",
+        How::Rules(&[
+            rule(On::Proposal, 1_000, HOLD),
+            rule(On::Finalize, 1_000, Act::Drop),
+            // Its own node counts those votes, and would hand out the finalizations.
+            rule(On::Status, 1_000, Act::Drop),
+            rule(On::Answer, 1_000, Act::Drop),
+        ]),
+    ),
 ];
+
+/// The rotations in which `starve-finality` lets the validators measure fast links.
+const MEASURED_ROTATIONS: u64 = 4;
 
 /// The transactions that a validator keeps pending: one in the tip, and one for this view.
 const MAX_PENDING: usize = 2;
@@ -139,6 +156,13 @@ pub(crate) fn follows_timeout(name: &str) -> bool {
     AGAINST_TIMEOUT.iter().any(|strategy| strategy.name == name)
 }
 
+/// Whether `starve-finality` has begun in a node's epoch. Until its hostile leaders have had short
+/// views, their initial lengths keep the timeout up.
+pub(crate) fn is_starving(node: &Node) -> bool {
+    let first = node.state().ends().last().map_or(0, |end| end.block.header.view.0);
+    node.current_view().0 > first + MEASURED_ROTATIONS * node.validators().0.len() as u64
+}
+
 /// The view whose leader is stalled as a voter in the view after `hostile`.
 const fn victims_view(hostile: View) -> View {
     View(hostile.0 + 2)
@@ -165,6 +189,8 @@ impl Hostile {
     pub(super) fn hold(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
         let Some(vote) = forge::vote_of(packet) else { return self.hide(now, outgoing) };
         let goal = match self.following {
+            STARVING if is_starving(self.node()) => return self.give_up(now, packet),
+            STARVING => return self.inner[0].release(now, outgoing),
             DELAYING => Goal::PartialNotarization,
             STALLING => {
                 self.announce_to_victim(now, vote);
@@ -175,6 +201,21 @@ impl Hostile {
         };
         self.followed("held a proposal until the timeout");
         self.replace_held(now, vote.view(), goal, outgoing);
+    }
+
+    /// Nullifies its own view instead of proposing, so that no timer runs out in it.
+    fn give_up(&mut self, now: Time, packet: &Packet) {
+        let Packet::Consensus(Message::Proposal(proposal)) = packet else { return };
+        let header = proposal.block.header;
+        self.followed("gave up its view");
+        self.vote_now(now, Statement::Nullify { view: header.view, highest: header.parent.view });
+    }
+
+    fn vote_now(&mut self, now: Time, statement: Statement) {
+        let vote = self.forger.sign(statement);
+        let message = self.forger.encode(Packet::Consensus(Message::Vote(vote)));
+        let to = To::Everybody { attempt: Attempt::default() };
+        self.inner[0].release(now, Outgoing { to, message });
     }
 
     /// Makes one voter request the held block in vain, so that its retries have backed off by the
@@ -258,15 +299,12 @@ impl Hostile {
         let follows = self.rules.iter().any(|(strategy, _)| is_overdue(strategy));
         if has_timed_out && follows && self.forger.member.is_some() {
             let (block, time) = (proposal.block.hash(), node.wall_clock());
-            let vote = self.forger.sign(Statement::Notarize { view, block, time });
-            let message = self.forger.encode(Packet::Consensus(Message::Vote(vote)));
-            let to = To::Everybody { attempt: Attempt::default() };
-            self.inner[0].release(now, Outgoing { to, message });
+            self.vote_now(now, Statement::Notarize { view, block, time });
         }
     }
 
     /// Whether it shows transactions only to voters.
-    pub(crate) fn hides_transactions(&self) -> bool {
+    fn hides_transactions(&self) -> bool {
         self.rules.iter().any(|(strategy, _)| *strategy == HIDING)
     }
 

@@ -18,6 +18,9 @@ const VIEWS: usize = 64;
 /// A view that lasts this long was not skipped, unless links are slow.
 const WAIT: Duration = Duration::from_millis(200);
 
+/// L2 forgets a timeout after 60 s of block time, which may lag by the idle interval and a failed view.
+const MEMORY: Duration = Duration::from_secs(90);
+
 /// The start of recent views.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timeouts {
@@ -25,8 +28,9 @@ pub(super) struct Timeouts {
     shortest: Duration,
     /// When the first sound node entered each view; `None` once a sound validator has given it up.
     entered: BTreeMap<View, Option<Time>>,
-    /// The first two views of each sound leader that were given up, including exempt ones.
-    timed_out: BTreeMap<usize, BTreeSet<View>>,
+    /// The first two views of each sound leader that were given up, including exempt ones, and when
+    /// any of its views last was.
+    timed_out: BTreeMap<usize, (BTreeSet<View>, Time)>,
     /// The number of views of any leader that were given up only after a wait.
     waits: u64,
     /// Whether no node puts leaders on probation.
@@ -92,7 +96,10 @@ impl Timeouts {
         let entered = self.entered.get_mut(&view).and_then(Option::take);
         self.waits += u64::from(entered.is_some_and(|at| now.since(at) >= WAIT));
         let Some(leader) = sound_leader else { return Ok(()) };
-        let timed_out = self.timed_out.entry(leader).or_default();
+        let (timed_out, latest) = self.timed_out.entry(leader).or_default();
+        if now.since(std::mem::replace(latest, now)) > MEMORY {
+            timed_out.clear();
+        }
         match entered.map(|at| now.since(at)) {
             _ if timed_out.len() == 2 => Ok(()),
             Some(waited) if waited < self.shortest => {
@@ -127,6 +134,9 @@ mod tests {
         assert!(passes(1, 3, None) && passes(2, 3, Some(1)));
         assert!(!passes(1, 4, Some(0)), "one timeout is no reason to skip it");
         assert!(passes(200, 5, Some(0)) && passes(1, 6, Some(0)) && !passes(1, 7, Some(1)));
+        let later = Time::ZERO + 2 * MEMORY;
+        timeouts.entered(later, View(9));
+        assert!(timeouts.nullified(later, View(9), Some(0)).is_err(), "its timeouts are forgotten");
     }
 
     #[test]

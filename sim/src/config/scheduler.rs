@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{RunConfig, Scaled, Script};
+use crate::adversary::STARVING;
 
 /// The longest window. It bounds how late a peer learns of a closed link.
 const MAX_WINDOW: Duration = Duration::from_millis(20);
@@ -31,7 +32,7 @@ impl Scheduler {
 impl RunConfig {
     /// Returns why the run handles one event after another, if it does. It then uses one thread.
     pub fn why_sequential(&self) -> Option<&'static str> {
-        if self.scheme.is_some() {
+        if self.scheme.is_some() || self.starves_finality() {
             Some("the omniscient adversary inspects the receiver of every frame")
         } else if self.link.channels.is_some() {
             Some("radios share their channels")
@@ -44,6 +45,11 @@ impl RunConfig {
         } else {
             None
         }
+    }
+
+    /// Whether the network delays votes for the strategy `starve-finality`.
+    pub(crate) fn starves_finality(&self) -> bool {
+        self.strategies.iter().any(|name| name == STARVING)
     }
 
     /// Returns the time within which no node can affect another, if the run has windows.

@@ -228,7 +228,25 @@ const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
             Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
         ),
     ),
-    (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
+    (
+        LaterFlaw::RestartTrusted,
+        AnyCanary {
+            within: 30,
+            is_about_dice: true,
+            ..later(
+                "restart-trusted",
+                Setting {
+                    script: Some(Script::RestoredQuorum),
+                    rules: Some(rules::NEWEST),
+                    ..CALM
+                },
+            )
+        },
+    ),
+    (
+        LaterFlaw::NotarizationEndsBackoff,
+        later("notarization-ends-backoff", Setting { strategies: &["starve-finality"], ..CALM }),
+    ),
     (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
     (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
     (

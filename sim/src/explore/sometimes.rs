@@ -116,7 +116,7 @@ const MORE_STATES: &[&str] = &[
     "restored validator accused",
     "quorum restored",
     "validator went back after a fast clock",
-    "restore beside an older release",
+    "all validators of four or more rolled back",
     // Deferred and aggregated votes.
     "late vote contradicted",
     "deferred vote forged",

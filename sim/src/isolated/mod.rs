@@ -22,7 +22,7 @@ pub(crate) fn test_components_with(flaws: Flaws, seed: u64) -> Result<&'static s
     if flaws == Flaws::NONE {
         components::run(seed, &rng)?;
     }
-    components::run_with(flaws, seed, &rng)
+    components::run_with(flaws, &rng)
 }
 
 /// Runs the conformance tests that `seed` selects. Returns the first failure.

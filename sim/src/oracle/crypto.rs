@@ -1,5 +1,5 @@
 //! Hashes, signatures, dice keys and coins, computed from the primitives as
-//! `protocol/docs/formats.md` and `protocol/docs/consensus.md` describe them.
+//! `protocol/docs/formats.md` and `protocol/docs/dice.md` describe them.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The generation of dice keys (`protocol/docs/consensus.md`, "The dice key"). The zero-knowledge
+//! The generation of dice keys (`protocol/docs/dice.md`, "The dice key"). The zero-knowledge
 //! proofs in deals and complaints are taken as valid.
 
 use std::collections::{BTreeMap, BTreeSet};

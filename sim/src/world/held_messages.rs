@@ -9,14 +9,36 @@ use bitcraps_protocol::time::Time;
 
 use super::World;
 use super::jobs::SIGNATURES_MICROS;
-use crate::adversary::Goal;
+use crate::adversary::{Goal, is_starving};
 use crate::latency::Latency;
 use crate::process::Process;
 
 /// The time by which an attacker stays ahead of a timer, in microseconds.
 const MARGIN_US: u64 = 200;
 
+/// The longest time for which the network holds a frame for the strategy `starve-finality`.
+pub(super) const MAX_STARVATION: Duration = Duration::from_millis(400);
+
 impl World {
+    /// Holds a frame to a sound leader that has proposed until just after its timeout, if that is soon.
+    /// The leader then casts no finalize vote.
+    pub(super) fn starve_leader(&mut self, edge: usize) {
+        if !self.network.faulty || !self.run_config.starves_finality() {
+            return;
+        }
+        let receiver = self.network.receiver(edge);
+        let Some(node) = self.node(receiver).filter(|_| self.is_sound(receiver)) else { return };
+        let progress = node.progress();
+        let leads = node.validators().0.peer(progress.leader) == Some(node.address().peer);
+        let deadline = self.places[receiver].clock.simulated(node.view_deadline());
+        let until = deadline + Duration::from_micros(MARGIN_US);
+        let is_soon = self.now < deadline && until <= self.now + MAX_STARVATION;
+        if leads && progress.proposed && is_soon && is_starving(node) {
+            self.network.stall(edge, until);
+            self.count("frame held until a leader's timeout");
+        }
+    }
+
     /// Sets the release of every held message from the honest validators' current timers.
     pub(super) fn time_held_messages(&mut self) {
         if !self.follows_timeouts {

@@ -389,6 +389,12 @@ impl Network {
         Fate { left, arrives: Some(arrives), copy }
     }
 
+    /// Lets no further frame of a stream arrive before `until`.
+    pub(crate) fn stall(&mut self, edge: usize, until: Time) {
+        let it = &mut self.edges[edge];
+        it.arrives = it.arrives.max(until);
+    }
+
     /// Returns the number of frames that wait for a partition to end.
     pub fn held(&self) -> u64 {
         self.edges.iter().map(|edge| edge.held.len() as u64).sum()

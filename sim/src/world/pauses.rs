@@ -9,14 +9,15 @@ use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::Time;
 
 use super::World;
+use super::held_messages::MAX_STARVATION;
 use crate::checks::Check;
 use crate::config::{RunConfig, Scaled, Script};
 use crate::topology::Topology;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-// Copies of the timers in `protocol/docs/consensus.md`, so that the core cannot move the bound.
-const MAX_TIMEOUT: Duration = Duration::from_secs(30);
+// Copies of the timers in `protocol/docs/timeouts.md`, so that the core cannot move the bound.
+pub(super) const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 const QUIET: Duration = Duration::from_secs(10);
 
 /// The extra delay of a hop outside a full mesh, for repairing gossip that a hostile node drops.
@@ -186,6 +187,9 @@ impl World {
         let hop = self.pauses.hop.unwrap_or_else(|| {
             let config = &self.run_config;
             let mut path = Duration::from_micros(config.link.latency.most());
+            if config.starves_finality() {
+                path = path.max(MAX_STARVATION);
+            }
             if config.topology != Topology::Full {
                 let all = 0..config.full_node_count();
                 let honest = all.filter(|it| !self.roles.byzantine.contains(it)).collect();

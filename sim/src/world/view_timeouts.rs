@@ -1,35 +1,46 @@
-//! Bounds the view timeout by the links and disks, while hostile validators are the only fault
-//! (`sim/docs/waits.md`, "The view timeout"). The bound on pauses starts from that timeout.
+//! Bounds the view timeout while hostile validators are the only fault (`sim/docs/waits.md`, "The view
+//! timeout"): from above by the links and disks, and from below by the blocks that are not final.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_protocol::block::View;
+use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::identity::Epoch;
 
 use super::World;
-use super::pauses::{GOSSIP_REPAIR, SPARE_VIEWS};
+use super::pauses::{MAX_TIMEOUT, SPARE_VIEWS};
 use crate::checks::Check;
-use crate::process::Process;
 
-// Copies of the values in `protocol/docs/consensus.md`, so that the core cannot move the bound.
+// Copies of the values in `protocol/docs/timeouts.md`, so that the core cannot move the bound.
 const MIN_TIMEOUT: Duration = Duration::from_millis(250);
 const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 const TIMEOUT_PER_VIEW: u32 = 4;
-const MAX_DOUBLINGS: u64 = 6;
-
-// `protocol/docs/mempool.md`
-const OFFER_INTERVAL: Duration = Duration::from_secs(1);
-const LINKS_PER_OFFER_INTERVAL: usize = 8;
 
 /// The hops of an honest leader's view: it may enter the view a hop late, proposes, and gets votes.
 const VIEW_HOPS: u32 = 3;
 
-/// Covers the difference between two wall clocks at a table's deadline, or the repair of lost gossip.
+/// Covers the difference between two wall clocks at a table's deadline, the repair of lost gossip, or
+/// a voter's wait before it reminds the leader of a transaction.
 const USUAL_LAG: Duration = Duration::from_millis(200);
 
-/// The first view that a sound node has entered in the newest epoch.
+/// The notarized views whose finalization may still be on its way, through two aggregators.
+const VIEWS_IN_FLIGHT: u32 = 3;
+
+/// What the limits need to know of earlier views.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ViewTimeouts {
+    /// The first view that a sound node has entered in the newest epoch.
+    epoch_start: Option<(Epoch, View)>,
+    stalls: BTreeMap<usize, Stall>,
+}
+
+/// The views that a validator has left by their notarization, above one final block.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct EpochStart(Option<(Epoch, View)>);
+struct Stall {
+    above: (Epoch, Height),
+    latest: View,
+    views: u32,
+}
 
 impl World {
     /// Records and checks the timeout of a sound node that has entered a view.
@@ -39,17 +50,18 @@ impl World {
         if validators.index(&node.address().peer).is_none() {
             return;
         }
-        let adapting_views = 2 * validators.len() as u64 + MAX_DOUBLINGS;
+        let adapting_views = 2 * validators.len() as u64 + 6;
         self.stopwatch.note_timeout(timeout);
-        let (epoch, first) = match self.epoch_start.0 {
+        let (epoch, first) = match self.view_timeouts.epoch_start {
             Some((epoch, first)) if epoch >= context.epoch => (epoch, first),
-            Some(_) | None => *self.epoch_start.0.insert((context.epoch, view)),
+            Some(_) | None => *self.view_timeouts.epoch_start.insert((context.epoch, view)),
         };
         let config = &self.run_config;
         let is_attack = config.byzantine > 0 && config.hostile_players == 0;
         if !is_attack || !self.pauses.has_no_other_fault() || epoch != context.epoch {
             return;
         }
+        self.check_backoff(index, timeout);
         let mut limit = self.timeout_limit();
         if view.0 < first.0 + adapting_views {
             // Each epoch begins with the first timeout, and its first views may fail.
@@ -59,6 +71,31 @@ impl World {
             let message = format!(
                 "hostile validators have raised the timeout of view {view} to {timeout:.1?}; \
                  the links and disks allow {limit:.1?}"
+            );
+            self.violate(Check::Liveness, index, message);
+        }
+    }
+
+    /// Requires that the timeout has doubled for every f + 1 notarized views without a final block.
+    fn check_backoff(&mut self, index: usize, timeout: Duration) {
+        let Some(node) = self.node(index) else { return };
+        let (view, (validators, context)) = (node.current_view(), node.validators());
+        let (above, faults) = ((context.epoch, node.header().height), validators.faults() as u32);
+        let is_notarized = node.tip_view().is_some_and(|tip| tip.next() == view);
+        let is_level = above.1.0 == self.checks.tally.height;
+        let stall = self.view_timeouts.stalls.entry(index).or_default();
+        if stall.above != above {
+            *stall = Stall { above, latest: view, views: 0 };
+        }
+        stall.views += u32::from(is_notarized && is_level && stall.latest < view);
+        stall.latest = view;
+        let views = stall.views;
+        let doublings = views.saturating_sub(VIEWS_IN_FLIGHT) / (faults + 1);
+        let least = MIN_TIMEOUT.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_TIMEOUT);
+        if timeout < least {
+            let message = format!(
+                "{views} blocks in a row are notarized but not final, and the timeout of view \
+                 {view} is {timeout:.1?}; it must be at least {least:.1?}"
             );
             self.violate(Check::Liveness, index, message);
         }
@@ -75,20 +112,7 @@ impl World {
 
     /// Returns how much later than a voter an honest leader may have something to order.
     fn leader_lag(&self) -> Duration {
-        let hides = |node: &usize| match &self.places[*node].process {
-            Some(Process::Hostile(hostile)) => hostile.hides_transactions(),
-            Some(Process::Honest(_) | Process::Light(_) | Process::Relay(_)) | None => false,
-        };
-        if self.roles.byzantine.iter().any(hides) {
-            // The leader of an idle network learns of the transaction when a voter offers it.
-            let links = self.run_config.full_node_count() - 1;
-            let intervals = (links / LINKS_PER_OFFER_INTERVAL).max(1) as u32;
-            OFFER_INTERVAL * intervals + GOSSIP_REPAIR
-        } else if self.run_config.calm_script().is_some() {
-            Duration::ZERO
-        } else {
-            USUAL_LAG
-        }
+        if self.run_config.calm_script().is_some() { Duration::ZERO } else { USUAL_LAG }
     }
 
     /// Whether the founders are enough to aggregate their votes.

@@ -20,7 +20,7 @@ fn the_help_and_the_errors_name_the_valid_values() {
     for (line, advice) in [
         ("run --flaw quorum-2", "did you mean quorum-2f?"),
         ("canary quorum-2", "did you mean quorum-2f?"),
-        ("run --flaw x", ", no-jump-fallback, "),
+        ("run --flaw x", ", restart-trusted, "),
     ] {
         let said = shell.expect(2, line).stderr;
         assert!(said.contains(advice), "{said}");

@@ -91,8 +91,8 @@ impl World {
         let End::Machine(dialler) = dialler else { return is_up(listener) };
         let original = self.machines[COPY].validator;
         let is_routed = self.witness.is_none_or(|witness| match listener {
-            COPY => dialler == witness,
-            _ => (dialler, listener) != (witness.min(original), witness.max(original)),
+            COPY => dialler != witness && dialler != original,
+            _ => [dialler, listener].contains(&witness) || ![dialler, listener].contains(&original),
         });
         is_routed && is_up(dialler) && is_up(listener)
     }

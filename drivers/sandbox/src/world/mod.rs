@@ -47,7 +47,7 @@ pub(crate) struct World {
     genesis: Genesis,
     identities: [Identity; VALIDATORS],
     machines: [Machine; VALIDATORS + 1],
-    /// While there is a copy: the one validator that is linked to it instead of the original.
+    /// While there is a copy: the one validator that stays linked to the original instead.
     witness: Option<usize>,
     /// Both nodes of a link know it by this id.
     links: BTreeMap<LinkId, Link>,
@@ -280,7 +280,8 @@ impl World {
         self.rewire();
     }
 
-    /// Starts a second node with a validator's key and journal, linked only to `witness`.
+    /// Starts a second node with a validator's key and journal. It takes over all links but that to
+    /// `witness`, because two validators must vouch for its journal.
     pub(crate) fn start_copy(&mut self, validator: usize, witness: usize) {
         // The original reconnects too. With a head start, it would cast a vote that the copy then
         // receives, and the copy would abstain.

@@ -1,4 +1,4 @@
-//! The timer of a stage under rules 5 (`docs/consensus.md`, D1 to D3).
+//! The timer of a stage under rules 5 (`docs/dice.md`, D1 to D3).
 //!
 //! The state's types are stable and cannot grow, so a running timer is packed into the stage's
 //! `until` (`docs/formats.md`, "The chain"). Read as a height, that value is never reached.

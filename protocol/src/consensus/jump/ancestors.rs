@@ -1,4 +1,4 @@
-//! The blocks that a jump has overtaken (`docs/consensus.md`, J6).
+//! The blocks that a jump has overtaken (`docs/going-back.md`, J6).
 //!
 //! A jump may build on blocks that a validator lacks. Any peer may have them, but also the final
 //! blocks of a lost branch, whose certificates are just as valid. From a peer that is no validator,

@@ -1,4 +1,4 @@
-//! Jumps past the views that validators may have used (`docs/consensus.md`, "Going back in time").
+//! Jumps past the views that validators may have used (`docs/going-back.md`).
 //!
 //! A validator cannot tell its journal from an old copy of it. If every member of a quorum has gone
 //! back, views would repeat, and so would their coins. These validators therefore nullify all views
@@ -7,33 +7,16 @@
 //!
 //! # States
 //!
-//! ```text
-//!       restart with f = 0   ┌────────┐   override by the operator
-//!      ┌─────────────────────┤ Voting ├──────────────────────┐
-//!      │   ┌────────────────►│        │◄─────────────────┐   │
-//!      ▼   │ vouched for     └─┬──────┘      vouched for │   ▼
-//! ┌────────┴──┐                │    ▲                 ┌──┴───────┐
-//! │ Restarted ├────────────────│────│────────────────►│ Restored │
-//! └────┬──────┘ sole: a peer   │    │                 └──────┬───┘
-//!      │        has its block  │    │ final block, or 30 s   │
-//!      │ jump             jump │  ┌─┴────────┐          jump │
-//!      │                       │  │ Resuming │               │
-//!      │                       │  └──────────┘               │
-//!      │                       ▼    ▲ certificate            │
-//!      │                     ┌──────┴──┐                     │
-//!      └────────────────────►│ Jumping │◄────────────────────┘
-//!                            └─────────┘
-//! ```
-//!
-//! | state | predicate | it casts | after a restart |
+//! | state | predicate | entered by | it casts |
 //! |---|---|---|---|
-//! | Restarted | [`Doubt::Restart`], f = 0 | sole: nothing; else no vote for rolls (J1) | the same |
-//! | Restored | [`Doubt::Loss`] | nothing | the same, if overridden |
-//! | Jumping | `is_jumping` | a higher jump | the same |
-//! | Resuming | `is_between_branches` | any vote, but it filters messages (J6) | as from Voting |
+//! | Restarted | [`Doubt::Restart`] | any start but the first | two or three: no vote for rolls; else nothing |
+//! | Restored | [`Doubt::Copy`], [`Doubt::Loss`] | a lost vote or block, or the operator | nothing |
+//! | Jumping | `is_jumping` | the jump | a higher jump |
+//! | Resuming | `is_between_branches` | the jump's certificate | any vote, but it filters messages (J6) |
+//! | Voting | | f + 1 that vouch; a final block, or 30 s | any vote |
 //!
-//! A sole validator jumps when its wait is over, and others once a quorum offers (J3). A restart
-//! can add a doubt to Jumping, and the filter of Resuming begins with the jump. An epoch's end that
+//! A sole validator jumps when its wait is over, and others once a quorum offers (J3). A doubt outlasts
+//! a jump below the validator's own target, and a restart can add one to Jumping. An epoch's end that
 //! undoes a jump leads back to Restarted or Restored.
 //!
 //! # Invariants
@@ -44,18 +27,17 @@
 //! 1. A validator that awaits a jump casts no other vote.
 //! 2. Only a validator that knows its votes, or has recovered, jumps.
 //! 3. A jump leads to a higher view, and its vote is cast in the same step.
-//! 4. A validator is never among the others that offer to it or vouch for it.
+//! 4. A validator is never among the others that offer to it.
 
 mod ancestors;
 mod joint;
 #[cfg(test)]
 mod model;
 mod offers;
-mod older;
 mod policy;
 mod sole;
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::amnesia::Memory;
@@ -69,8 +51,6 @@ use crate::link::LinkId;
 use crate::time::Time;
 pub(crate) use joint::JumpWait;
 use joint::{COMMITMENT, Joint};
-pub(super) use offers::OPEN_OFFER;
-pub(crate) use older::FALLBACK_WAIT;
 
 /// The highest view that a clock can select. JavaScript still reads the views above it exactly.
 const MAX_TARGET: u64 = 7 << 50;
@@ -96,7 +76,9 @@ const JOINT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) enum Doubt {
     /// Its journal looks complete, but may be an old copy.
     Restart,
-    /// Its journal is known to lack blocks or votes, or its operator says so.
+    /// It is one of four or more, and has seen a vote of its own that its journal lacks.
+    Copy,
+    /// It is the only validator and has fetched a lost block, or its operator has overridden a loss.
     Loss,
 }
 
@@ -106,8 +88,6 @@ pub(super) struct Jump {
     /// `None` once the validator has jumped, or needs no jump.
     doubt: Option<Doubt>,
     joint: Joint,
-    /// The links with the greeting of an older release. Each greeting evicts the closed ones.
-    older_links: BTreeSet<LinkId>,
     /// Until when its operator lets it follow a single validator's jump.
     follows_until: Time,
     /// Whether the driver knew of no lost journal at this start.
@@ -126,7 +106,6 @@ impl Jump {
         Self {
             doubt: None,
             joint: Joint::default(),
-            older_links: BTreeSet::new(),
             follows_until: now,
             has_complete_journal: false,
             final_notarization: None,
@@ -140,6 +119,10 @@ impl Jump {
     /// Requires a jump before a sole validator's next vote, and offers one to other validators.
     pub(super) fn require(&mut self, doubt: Doubt) {
         self.doubt = self.doubt.max(Some(doubt));
+    }
+
+    pub(super) const fn end_doubt(&mut self) {
+        self.doubt = None;
     }
 
     /// Whether a restart is the only reason for doubt.
@@ -180,9 +163,11 @@ impl Consensus {
 
     /// Notes a verified block from a peer. A sole validator has signed it, so its journal is old.
     pub(super) fn note_fetched_block(&mut self, link: LinkId) {
-        let is_lost = self.jump_at().is_some() || self.is_restored();
-        if is_lost && let Some(peer) = self.sync.peer(link) {
-            self.jump.require(Doubt::Loss);
+        let is_sole = self.jump_at().is_some();
+        if (is_sole || self.is_restored())
+            && let Some(peer) = self.sync.peer(link)
+        {
+            self.jump.require(if is_sole { Doubt::Loss } else { Doubt::Copy });
             self.jump.fetched_at = self.now;
             *self.jump.fetched.entry(peer).or_default() += 1;
         }
@@ -202,7 +187,7 @@ impl Consensus {
 
     /// Whether this validator casts no vote before its jump.
     pub(super) fn awaits_jump(&self) -> bool {
-        self.jump_at().is_some() || self.is_restored()
+        self.jump_at().is_some() || self.waits_in_doubt()
     }
 
     /// J1: whether a lost vote may be for this view, although no jump was needed.
@@ -234,7 +219,10 @@ impl Consensus {
 
     /// Records the doubt again after a checkpoint, whose earlier votes would end it in a replay.
     pub(super) fn repeat_override(&mut self) {
-        if self.is_restored() && self.ballot.cast().has_taken_part() {
+        if self.jump.doubt == Some(Doubt::Loss)
+            && self.is_in_doubt()
+            && self.ballot.cast().has_taken_part()
+        {
             self.persist(Entry::Overridden);
         }
     }

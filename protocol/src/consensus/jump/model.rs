@@ -8,7 +8,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::policy::{Offer, Stance, is_agreed};
+use super::policy::{Offer, Stance, is_settled, reached_by};
 use crate::block::View;
 
 const CLOCKS: [u8; 2] = [2, 4];
@@ -18,6 +18,8 @@ struct Validator {
     is_in_doubt: bool,
     view: u8,
     target: Option<u8>,
+    /// The target from its own clock, while it is in doubt.
+    drawn: Option<u8>,
     /// The views of all offers and jump votes that it has sent, as bit sets.
     offered: u32,
     voted: u32,
@@ -33,7 +35,7 @@ struct Model {
     faulty: usize,
     /// Whether validators restart, or let their offers expire.
     forgets: bool,
-    /// The flaw of 0.5.0: a restart ends the doubt.
+    /// A flaw: a restart ends the doubt.
     forgets_doubt: bool,
 }
 
@@ -41,13 +43,14 @@ struct Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
     Plays,
-    /// A validator has jumped alone, and the step in its status helps.
-    NeedsOperator,
+    /// A validator has jumped alone, and the others join it once they are stuck.
+    PlaysLater,
     Halts,
 }
 
 const fn offer(target: u8, has_jumped: bool) -> Offer {
-    Offer { target: View(target as u64), has_jumped, is_open: false }
+    let target = View(target as u64);
+    Offer { target, jumped: if has_jumped { target } else { View(0) } }
 }
 
 impl Validator {
@@ -60,7 +63,15 @@ impl Validator {
     }
 
     fn needs_target(self) -> bool {
-        self.is_in_doubt && self.target <= Some(self.view)
+        self.is_in_doubt && self.drawn <= Some(self.view)
+    }
+
+    fn drawing(self, view: u8) -> Self {
+        Self { drawn: Some(view), target: self.target.max(Some(view)), ..self }
+    }
+
+    fn vouched_for(self) -> Self {
+        Self { is_in_doubt: false, drawn: None, ..self }
     }
 
     /// Each offer that another validator may hold of it, including none.
@@ -87,28 +98,40 @@ impl Model {
         mut validator: Validator,
         offers: &[Offer],
         is_overdue: bool,
-        is_advised: bool,
+        is_stuck: bool,
     ) -> (Validator, Offer) {
+        let (faults, view) = (self.faults(), View(validator.view.into()));
+        // J5. All targets are within the reach of its clock.
+        let highest = offers.iter().map(|offer| offer.target).max();
+        let lasting = highest.filter(|target| is_stuck && faults > 0 && *target > view);
         let stance = Stance {
-            view: View(validator.view.into()),
-            target: validator.target.map(|view| View(view.into())),
-            is_seeking: validator.is_in_doubt || validator.is_jumping() && is_overdue,
-            follows_one: self.faults() == 0 || is_advised,
+            view,
+            target: validator.target.map(|view| View(view.into())).max(lasting),
+            is_seeking: validator.is_in_doubt
+                || lasting.is_some()
+                || faults == 0 && validator.is_jumping(),
+            follows_one: false,
         };
-        let Some(target) = stance.offer(offers, self.faults()) else {
-            return (
-                validator,
-                if validator.is_jumping() { offer(validator.view, true) } else { Offer::default() },
-            );
+        let jumped = |validator: Validator| match validator.is_jumping() {
+            true => offer(validator.view, true),
+            false => Offer::default(),
         };
-        let view = target.0 as u8;
-        validator.target = Some(view);
-        validator.offered |= 1 << view;
-        if is_agreed(target, offers, self.quorum()) {
-            let voted = validator.voted | 1 << view;
-            validator = Validator { is_in_doubt: false, view, target: None, voted, ..validator };
+        let Some(own) = stance.offer(offers, faults) else { return (validator, jumped(validator)) };
+        validator.target = Some(own.0 as u8);
+        validator.offered |= 1 << own.0;
+        let supported = reached_by(faults + 1, Some(own), offers);
+        if let Some(agreed) = reached_by(self.quorum(), Some(own), offers)
+            && agreed > view
+            && is_settled(agreed, supported, is_overdue && faults > 0)
+        {
+            validator.view = agreed.0 as u8;
+            validator.voted |= 1 << validator.view;
+            validator.target = validator.target.filter(|target| *target > validator.view);
+            if validator.drawn <= Some(validator.view) {
+                validator = validator.vouched_for();
+            }
         }
-        (validator, offer(view, validator.is_jumping()))
+        (validator, Offer { target: own, ..jumped(validator) })
     }
 
     /// J1: whether enough validators vouch for this one. A faulty one does.
@@ -133,14 +156,14 @@ impl Model {
         let later = self.certified(all).filter(|view| *view > validator.view);
         let mut next: Vec<_> = later.map(|view| Validator { view, ..validator }).collect();
         if self.is_vouched_for(validator, all) {
-            next.push(Validator { is_in_doubt: false, ..validator });
+            next.push(validator.vouched_for());
         }
         if self.forgets {
             let is_in_doubt = validator.is_in_doubt && !self.forgets_doubt;
-            next.push(Validator { is_in_doubt, target: None, ..validator });
+            next.push(Validator { is_in_doubt, target: None, drawn: None, ..validator });
         }
         if validator.needs_target() {
-            next.extend(CLOCKS.map(|view| Validator { target: Some(view), ..validator }));
+            next.extend(CLOCKS.map(|view| validator.drawing(view)));
             return next;
         }
         let faulty = Validator { offered: u32::MAX, voted: u32::MAX, ..Validator::default() };
@@ -183,17 +206,19 @@ impl Model {
     }
 
     /// Delivers only what these validators repeat. Returns whether all then vote in one view.
-    fn settles(self, all: &mut [Validator], is_advised: bool) -> bool {
+    fn settles(self, all: &mut [Validator], is_stuck: bool) -> bool {
         let mut repeated = vec![Offer::default(); all.len()];
         for index in (0..all.len()).cycle().take(8 * all.len()) {
             let mut validator = all[index];
             validator.view = self.certified(all).fold(validator.view, u8::max);
-            validator.is_in_doubt &= !self.is_vouched_for(validator, all);
+            if self.is_vouched_for(validator, all) {
+                validator = validator.vouched_for();
+            }
             if validator.needs_target() {
-                validator.target = Some((validator.view + 1).next_multiple_of(2));
+                validator = validator.drawing((validator.view + 1).next_multiple_of(2));
             }
             let offers = [&repeated[..index], &repeated[index + 1..]].concat();
-            (all[index], repeated[index]) = self.react(validator, &offers, true, is_advised);
+            (all[index], repeated[index]) = self.react(validator, &offers, true, is_stuck);
         }
         all.iter().all(|validator| validator.votes() && validator.view == all[0].view)
     }
@@ -203,7 +228,7 @@ impl Model {
             Outcome::Plays
         } else if all.iter().any(|validator| validator.is_jumping()) && self.settles(&mut all, true)
         {
-            Outcome::NeedsOperator
+            Outcome::PlaysLater
         } else {
             Outcome::Halts
         }
@@ -244,7 +269,7 @@ fn nobody_jumps_alone_unless_offers_are_forgotten() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn the_operators_step_always_helps_even_if_one_validator_stops() {
+fn stuck_validators_always_get_together_even_if_one_stops() {
     for restored in 2..=4 {
         let model = model(restored, 4 - restored, 0);
         let outcomes = model.reachable().into_iter().flat_map(|all| {
@@ -252,7 +277,7 @@ fn the_operators_step_always_helps_even_if_one_validator_stops() {
             let quorums: Vec<_> = (0..4).map(without).collect();
             quorums.into_iter().chain([all]).map(move |running| model.outcome(running))
         });
-        assert_eq!(outcomes.max(), Some(Outcome::NeedsOperator), "{model:?}");
+        assert_eq!(outcomes.max(), Some(Outcome::PlaysLater), "{model:?}");
     }
 }
 

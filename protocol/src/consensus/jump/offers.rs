@@ -1,8 +1,5 @@
-//! The exchange of offers to jump (`docs/consensus.md`, J2 and J4).
-//!
-//! An offer is a validator's [`ViewResponse`] to itself. Older releases verify it, but neither act
-//! on it nor relay it. They do not relay jump votes either, so validators agree on a jump only
-//! where their votes will meet.
+//! The exchange of offers to jump (`docs/going-back.md`, J2 and J4). An offer is a validator's
+//! [`ViewResponse`] to itself.
 
 use alloc::collections::BTreeMap;
 use core::cmp::Ordering;
@@ -12,17 +9,10 @@ use super::policy::Offer;
 use super::{MAX_TARGET, SPREAD};
 use crate::block::{ValidatorIndex, View};
 use crate::consensus::branches::{MIN_JUMP, is_jump};
-use crate::consensus::{
-    Consensus, Message, Output, Request, Statement, Verified, ViewResponse, Vote,
-};
+use crate::consensus::{Consensus, Message, Output, Statement, Verified, ViewResponse, Vote};
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::limits::VIEW_WINDOW;
-use crate::wire::signal::OPEN_OFFER_VIEW;
-
-/// The offer of release 0.5.0. It is unsigned, and names no target.
-pub(in crate::consensus) const OPEN_OFFER: Request =
-    Request::Certificate { above: View(OPEN_OFFER_VIEW) };
 
 /// How long an offer counts unless it is repeated.
 pub(super) const LIFETIME: Duration = Duration::from_secs(30);
@@ -60,7 +50,9 @@ pub(super) struct Received {
     pub(super) finalized: Option<View>,
     /// Its highest jump vote, which can be counted only in that view.
     pub(super) vote: Option<Verified<Vote>>,
-    expires: Time,
+    /// When it first and last arrived.
+    since: Time,
+    renewed: Time,
     /// Anybody can repeat a message, which must not crowd out the others.
     news: Budget,
     repeated_offers: Budget,
@@ -72,8 +64,17 @@ impl Received {
     fn raise(&mut self, now: Time, target: View) {
         if target >= self.offer.target {
             self.offer.target = target;
-            self.expires = now + LIFETIME;
+            self.renewed = now;
         }
+    }
+
+    fn is_valid(&self, now: Time) -> bool {
+        now < self.renewed + LIFETIME
+    }
+
+    /// For how long it has been repeated.
+    pub(super) fn age(&self) -> Duration {
+        self.renewed.since(self.since)
     }
 }
 
@@ -84,7 +85,7 @@ pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
 impl Offers {
     pub(super) fn expire(&mut self, now: Time) {
         if !self.0.is_empty() {
-            self.0.retain(|_, received| now < received.expires);
+            self.0.retain(|_, received| received.is_valid(now));
         }
     }
 
@@ -95,11 +96,6 @@ impl Offers {
     pub(super) fn all(&self) -> impl Iterator<Item = &Received> {
         self.0.values()
     }
-
-    /// Whether this validator has sent an [`OPEN_OFFER`].
-    pub(super) fn is_open(&self, author: ValidatorIndex) -> bool {
-        self.get(author).is_some_and(|received| received.offer.is_open)
-    }
 }
 
 impl Consensus {
@@ -109,7 +105,8 @@ impl Consensus {
         if self.jump.joint.offers.get(author).is_none() {
             self.jump.joint.hurry(self.now);
         }
-        self.jump.joint.offers.0.entry(author).or_default()
+        let new = Received { since: self.now, renewed: self.now, ..Received::default() };
+        self.jump.joint.offers.0.entry(author).or_insert(new)
     }
 
     /// Whether another validator can be about to jump to `target`.
@@ -150,29 +147,15 @@ impl Consensus {
         }
     }
 
-    /// Handles an [`OPEN_OFFER`], which only the link's handshake authenticates.
-    pub(in crate::consensus) fn on_open_offer(&mut self, link: LinkId) {
-        let Some(author) = self.validator_on(link).filter(|index| Some(*index) != self.index())
-        else {
-            return;
-        };
-        let expires = self.now + LIFETIME;
-        let received = self.offer_of(author);
-        received.offer.is_open = true;
-        received.expires = expires;
-        // That release responds to view requests even when it is in doubt.
-        self.jump.joint.responses.remove(&author);
-    }
-
     /// Whether this is a relayed jump vote that has overtaken its voter's offer. It is dropped, but a
     /// later copy may count.
     pub(crate) fn is_early_jump_vote(&self, link: LinkId, vote: &Vote) -> bool {
         let Statement::Nullify { view, highest } = vote.statement else { return false };
-        let known = self.jump.joint.offers.get(vote.voter).filter(|known| self.now < known.expires);
+        let known = self.jump.joint.offers.get(vote.voter).filter(|known| known.is_valid(self.now));
         view.0 > self.view.0 + VIEW_WINDOW
             && is_jump(highest, view)
             && self.validator_on(link) != Some(vote.voter)
-            && known.is_none_or(|known| known.offer.target != view)
+            && known.is_none_or(|known| known.offer.target < view)
     }
 
     /// Takes a jump vote as an offer, and relays it. Returns false if it is forged.
@@ -183,12 +166,13 @@ impl Consensus {
             return true;
         }
         let now = self.now;
-        let known = self.jump.joint.offers.get(vote.voter).filter(|known| now < known.expires);
-        // Any other vote may be replayed from a lost branch.
+        let known = self.jump.joint.offers.get(vote.voter).filter(|known| known.is_valid(now));
+        // Any other vote may be replayed from a lost branch. One below the offer is kept all the same,
+        // since a validator may jump to less than it offers.
         let is_current = known.is_some_and(|known| known.offer.target == view)
             || is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
         let kept = known.and_then(|known| known.vote);
-        if !is_current {
+        if !is_current && known.is_none_or(|known| known.offer.target < view) {
             return true;
         }
         if kept.is_some_and(|kept| kept.get() == vote) {
@@ -204,7 +188,9 @@ impl Consensus {
             let received = self.offer_of(vote.voter);
             received.news.take(now);
             received.raise(now, view);
-            received.offer.has_jumped = true;
+            if is_current {
+                received.offer.jumped = view;
+            }
             received.vote = Some(verified);
             self.outputs.push_back(Output::Relay);
         }
@@ -220,17 +206,5 @@ impl Consensus {
         let offer =
             ViewResponse::offer(signer.index, &signer.key, &self.context, finalized, target);
         Some(Message::Testimony(offer))
-    }
-
-    /// Sends an [`OPEN_OFFER`] to the validators that know no other offer. A validator of a newer
-    /// release would take it for consent to any target.
-    pub(super) fn answer_open_offers(&mut self) {
-        if self.withholds_offer() {
-            return;
-        }
-        let open = self.validators.indexes().filter(|index| self.jump.joint.offers.is_open(*index));
-        let links = open.filter_map(|index| self.sync.link_to(self.validators.peer(index)?));
-        let send = |link| Output::Send { link, message: Message::Request(OPEN_OFFER) };
-        self.outputs.extend(links.map(send));
     }
 }

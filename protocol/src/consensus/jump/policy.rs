@@ -1,9 +1,10 @@
-//! The choice of a joint jump's target (`docs/consensus.md`, J2 and J3). `model.rs` explores these
+//! The choice of a joint jump's target (`docs/going-back.md`, J2 and J3). `model.rs` explores these
 //! functions exhaustively.
 //!
 //! A jump vote cannot be taken back, so validators first agree on its view with offers, as in
-//! Bracha's broadcast: more than f offers make a validator offer too, and a quorum makes it jump.
-//! If one honest validator jumps, more than f honest ones have offered, and so all will.
+//! Bracha's broadcast: more than f offers make a validator offer as much, and a quorum makes it jump.
+//! If one honest validator jumps, more than f honest ones have offered, and so all will. No offer of a
+//! single validator is followed, or a faulty one could keep raising the target.
 
 use alloc::vec::Vec;
 
@@ -14,10 +15,8 @@ use crate::block::View;
 pub(super) struct Offer {
     /// The highest view that it has offered, or jumped to.
     pub(super) target: View,
-    /// Whether it has cast a jump vote.
-    pub(super) has_jumped: bool,
-    /// Whether it agrees to any target, as release 0.5.0 does.
-    pub(super) is_open: bool,
+    /// The view of its jump vote; zero without one.
+    pub(super) jumped: View,
 }
 
 /// This validator's own state.
@@ -26,35 +25,36 @@ pub(super) struct Stance {
     pub(super) view: View,
     /// The target that it has drawn, or offered recently.
     pub(super) target: Option<View>,
-    /// Whether it is in doubt, or cannot complete its jump.
+    /// Whether it wants a jump even if nobody else does.
     pub(super) is_seeking: bool,
-    /// Whether one validator's jump is enough for it: none is faulty, or its operator says so.
+    /// Whether its operator lets it follow a single validator's jump.
     pub(super) follows_one: bool,
 }
 
 impl Stance {
     /// J2: the target above its view that this validator offers, if any.
     pub(super) fn offer(&self, offers: &[Offer], faults: usize) -> Option<View> {
-        let own = self.target.filter(|target| *target > self.view);
-        let ahead = || offers.iter().filter(|offer| offer.target > self.view);
-        let highest = ahead().map(|offer| offer.target).chain(own).max()?;
-        let has_one_jumped = ahead().any(|offer| offer.has_jumped);
-        if self.is_seeking || has_one_jumped && self.follows_one {
-            return Some(highest);
-        }
-        let others = offers.iter().map(|offer| if offer.is_open { highest } else { offer.target });
-        let mut targets: Vec<View> =
-            others.chain(own).filter(|target| *target > self.view).collect();
-        targets.sort_unstable();
-        // With f = 0, one offer is enough to be honest, but shows only an ordinary restart.
-        let echo = if faults > 0 { targets.into_iter().nth_back(faults) } else { None };
+        let is_ahead = |view: &View| *view > self.view;
+        let own = self.target.filter(is_ahead);
+        let supported = reached_by(faults + 1, own, offers).filter(is_ahead);
         // A validator that has jumped may have counted on this one's offer.
-        if has_one_jumped || echo.is_some() { echo.max(own) } else { None }
+        let jumped = offers.iter().map(|offer| offer.jumped).max().filter(is_ahead);
+        // With f = 0, one offer is enough to be honest, but shows only an ordinary restart.
+        let is_needed = self.is_seeking || jumped.is_some() || faults > 0 && supported.is_some();
+        own.max(supported).max(jumped.filter(|_| self.follows_one)).filter(|_| is_needed)
     }
 }
 
-/// J3: whether a validator that offers `target` may jump to it.
-pub(super) fn is_agreed(target: View, offers: &[Offer], quorum: usize) -> bool {
-    // The `+ 1` is this validator's own offer.
-    offers.iter().filter(|offer| offer.is_open || offer.target >= target).count() + 1 >= quorum
+/// The highest target that the offers of `count` validators have reached, including this one's `own`.
+pub(super) fn reached_by(count: usize, own: Option<View>, offers: &[Offer]) -> Option<View> {
+    let mut targets: Vec<View> = offers.iter().map(|offer| offer.target).chain(own).collect();
+    targets.sort_unstable();
+    targets.into_iter().nth_back(count - 1)
+}
+
+/// J3: whether a validator jumps to the target that a quorum has `agreed` on. A higher one that more
+/// than f have `supported` is likely to replace that. But f of them may have told nobody else, so
+/// the wait for it can be overdue.
+pub(super) fn is_settled(agreed: View, supported: Option<View>, is_overdue: bool) -> bool {
+    is_overdue || Some(agreed) == supported
 }

@@ -18,7 +18,7 @@ impl Consensus {
         }
         let is_needed = self.demand.content || self.tip().hash != self.tree.root_hash();
         let at = match doubt {
-            Doubt::Loss => self.jump.wait_until(),
+            Doubt::Copy | Doubt::Loss => self.jump.wait_until(),
             Doubt::Restart if is_needed => self.jump.resumed_at,
             // Until a block is needed, a peer can still show that the journal is old.
             Doubt::Restart => self.pacemaker.idle_until(self.demand.brisk),
@@ -34,7 +34,7 @@ impl Consensus {
 
     /// Whether this is a sole validator that waits for the blocks that its journal lacks.
     pub(crate) fn awaits_lost_blocks(&self) -> bool {
-        self.jump.doubt == Some(Doubt::Loss) && self.jump_at().is_some()
+        self.jump.doubt >= Some(Doubt::Copy) && self.jump_at().is_some()
     }
 
     /// Whether a sole validator may take these blocks: it has not jumped, and they extend its tip.

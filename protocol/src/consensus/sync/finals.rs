@@ -155,7 +155,7 @@ impl Consensus {
         let Some(first) = blocks.first() else { return self.on_declined(link, height) };
         // J6: the blocks below a lost certificate may never arrive.
         let is_awaited = first.block.is_closing() || first.block.header.height == height;
-        let is_wary = self.is_restored() || self.is_between_branches();
+        let is_wary = self.waits_in_doubt() || self.is_between_branches();
         if is_wary && is_awaited && !self.is_connected(&blocks) {
             self.end_fetch();
             return self.restart_block_sync(link);

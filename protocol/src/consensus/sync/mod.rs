@@ -17,7 +17,6 @@ use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
-use super::jump::OPEN_OFFER;
 use super::{Certificate, Consensus, Message, Output, Request, Status};
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
 use crate::identity::{Epoch, PeerId};
@@ -380,10 +379,11 @@ impl Consensus {
         self.sync.links.insert(link, Link::new(peer, is_authenticated, self.now));
         self.sync.demote(link);
         if let Some(index) = self.validator_on(link) {
-            self.note_contact(peer);
+            self.note_contact(index);
             self.view_responses.reset_backoff(index);
         }
         self.send_status(link);
+        self.extend_survey(link);
         self.offer_jump(link);
         // Votes may have been lost with the validator's previous link.
         if self.validators.index(&peer).is_some() && self.has_something_to_resend() {
@@ -393,11 +393,10 @@ impl Consensus {
 
     pub(super) fn on_link_down(&mut self, link: LinkId) {
         self.sync.set_status(link, None);
-        if let Some(known) = self.sync.links.remove(&link)
-            && known.is_authenticated
-        {
-            self.note_contact(known.peer);
+        if let Some(index) = self.validator_on(link) {
+            self.note_contact(index);
         }
+        self.sync.links.remove(&link);
         self.sync.delayed.remove(&link);
         for wanted in self.sync.wanted.values_mut() {
             wanted.asked_by.remove(&link);
@@ -610,9 +609,6 @@ impl Consensus {
     }
 
     fn on_request(&mut self, link: LinkId, request: Request) {
-        if request == OPEN_OFFER {
-            return self.on_open_offer(link);
-        }
         if !self.sync.may_respond(link, self.now) {
             return;
         }

@@ -51,7 +51,10 @@ fn statement(step: &str) -> Option<Statement> {
 fn ballot_after(history: &str) -> Ballot {
     let mut ballot = Ballot::default();
     let remembered = history.rsplit("lose").next().unwrap();
+    let mut current = View(1);
     for statement in remembered.split(';').filter_map(statement) {
+        ballot.overtake(current, statement.view());
+        current = current.max(statement.view());
         ballot.record(&Vote { voter: ValidatorIndex(0), statement, signature: Signature([0; 64]) });
     }
     ballot
@@ -69,11 +72,16 @@ fn the_ballot_agrees_with_the_guards_of_the_proof() {
         covered.extend(broken);
         let mut ballot = ballot_after(history);
         assert_eq!(ballot.allows(&vote), broken.is_none(), "{line}");
-        // The model neither prunes nor checkpoints, so these must change no answer.
+        // The model neither prunes nor checkpoints, so these must allow nothing more.
         ballot.settle(View(vote.view().0 - 1));
         let mut resumed = Ballot::default();
         resumed.resume(ballot.cast().clone());
-        assert_eq!(resumed.allows(&vote), broken.is_none(), "after pruning: {line}");
+        // A restart only forgoes the finalize votes of overtaken views.
+        let is_forgone =
+            matches!(vote, Statement::Finalize { view, .. } if ballot.is_overtaken(view));
+        if !is_forgone {
+            assert_eq!(resumed.allows(&vote), broken.is_none(), "after pruning: {line}");
+        }
     }
     assert_eq!(covered, BALLOT_RULES.into());
 }

@@ -29,7 +29,7 @@ fn vote_summary(votes: &[Vote]) -> Message {
 fn missing_votes_are_sent_at_a_limited_rate() {
     let hash = first_proposal().block.hash();
     let votes = [0, 1].map(|index| notarize(index, 1, hash));
-    let mut node = ready(follower(1));
+    let mut node = ready(3);
     votes.iter().for_each(|vote| drop(receive(&mut node, Message::Vote(*vote))));
 
     let sent = |vote| Output::Send { link: LINK, message: Message::Vote(vote) };

@@ -115,7 +115,7 @@ impl Node {
             );
             let evicted = self.chain.evict_excess();
             if !is_changed && !is_sync_due && evicted.is_empty() {
-                if self.take_overdue_step() || self.withdraw_invalid() {
+                if self.take_overdue_step() || self.withdraw_invalid() || self.remind_leader() {
                     continue;
                 }
                 break;
@@ -129,6 +129,7 @@ impl Node {
             self.consensus.deadline(),
             self.dice.deadline(),
             self.offer_deadline(),
+            self.reminder().map(|(at, _)| at),
             self.pending.withdraw_at(),
             self.proposer.deadline(),
             self.sync.deadline(),

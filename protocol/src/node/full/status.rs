@@ -15,7 +15,7 @@ use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
-use crate::consensus::jump::{FALLBACK_WAIT, JumpWait};
+use crate::consensus::jump::JumpWait;
 use crate::diagnostic::Validators;
 use crate::identity::PeerId;
 use crate::node::common::neighbours::NeighbourHeights;
@@ -32,8 +32,8 @@ const DISPUTED_BRANCH: &str = "a peer has other blocks than this node, and claim
 const DISPUTED_BY_VALIDATORS: &str = "peers have other blocks than this node, and claim that those \
     are current. Ask the validators' operators: if the network plays on from a backup without this \
     node's last blocks, run `bitcraps store reset` here, and start the node again";
-const TOO_MANY_LOST: &str = ". If a third of the validators or more have lost their journals, start \
-    each of those with --accept-lost-journal";
+const TOO_MANY_LOST: &str = ". If a third of the validators or more have lost their journals or \
+    started from old copies, start each of those with --accept-lost-journal";
 
 impl Node {
     /// Returns the node's current status.
@@ -170,7 +170,7 @@ impl Node {
             return Some(reason);
         }
         if let Some(reason) = self.consensus.abstains() {
-            let advice = if self.consensus.lacks_responses() { TOO_MANY_LOST } else { "" };
+            let advice = if self.consensus.is_recovery_stuck() { TOO_MANY_LOST } else { "" };
             return Some(format!("this validator does not vote: {reason}{advice}"));
         }
         if self.consensus.awaits_lost_blocks() {
@@ -221,24 +221,26 @@ impl Node {
 fn describe_jump(wait: &JumpWait, quorum: usize) -> String {
     const RESTORED: &str = "this validator was restored";
     match wait {
-        JumpWait::Quorum(silent) if silent.is_empty() => format!(
-            "{RESTORED}, and is agreeing with the others on where to continue. If that lasts, \
-             connect directly to those that run an older release, or upgrade them"
+        JumpWait::Restart(silent) if silent.is_empty() => {
+            "this validator has restarted, and is agreeing with the others on where to continue"
+                .to_string()
+        }
+        JumpWait::Restart(silent) => format!(
+            "this validator has restarted, and votes once it has heard from enough others: start \
+             or connect {}",
+            Validators(silent)
         ),
+        JumpWait::Quorum(silent) if silent.is_empty() => {
+            format!("{RESTORED}, and is agreeing with the others on where to continue")
+        }
         JumpWait::Quorum(silent) => format!(
             "{RESTORED}, and votes once {quorum} validators agree on where to continue: start {}, \
-             with --accept-lost-journal after a restore. Connect directly to those that run an \
-             older release, or upgrade them",
+             with --accept-lost-journal after a restore",
             Validators(silent)
         ),
         JumpWait::Blocks => format!(
             "{RESTORED}, and is fetching later blocks from its peers. If its height stops growing \
              for a minute, restart it"
-        ),
-        JumpWait::Fallback => format!(
-            "{RESTORED}, and its quorum needs a validator of an older release. It waits up to {} s \
-             for more validators, and then continues from that one's view",
-            FALLBACK_WAIT.as_secs()
         ),
         JumpWait::Ancestors => {
             "this validator is fetching the blocks from which play continues. If that lasts, \

@@ -3,6 +3,7 @@
 use super::epochs::{await_epoch, pass};
 use super::*;
 use crate::chain::rules;
+use crate::node::Packet;
 use crate::testing::sampling::sample;
 
 /// The seated player, whose host comes after the validators.
@@ -251,4 +252,20 @@ fn a_new_network_waits_one_minute_for_a_silent_validator() {
         assert!((due..due + SECOND).contains(&net.now), "{:?}, not {due:?}", net.now);
         assert!((MINUTE..roll_by * SECOND).contains(&net.now.since(Time::ZERO)), "{:?}", net.now);
     }
+}
+
+#[test]
+fn a_leader_is_reminded_of_a_transaction_that_only_voters_have() {
+    let mut net = with_player(4);
+    net.run_for(SECOND);
+    let player = player(&net);
+    let transfer = Operation::Transfer { to: net.address(0), amount: Chips(1) };
+    let packet = Packet::Transaction(net.node(player).presign(transfer, 100).unwrap());
+    let voters = (0..4).filter(|index| !net.node(*index).consensus.is_leader());
+    let links: Vec<_> = voters.map(|voter| net.hosts[player].links[&voter]).collect();
+    links.into_iter().for_each(|link| net.node_mut(player).unicast(link, &packet));
+    net.deliver(player, Event::Tick);
+    let (view, height) = (net.node(0).consensus.view(), net.node(0).header().height);
+    net.wait_until(SECOND / 5, |net| net.node(0).header().height > height);
+    assert_eq!(net.node(0).header().view, view, "no view has failed");
 }

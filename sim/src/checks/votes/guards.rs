@@ -18,7 +18,7 @@ pub(super) struct Ballot {
     notarized: Known<View, BlockHash>,
     /// The `highest` of each nullify vote.
     nullified: Known<View, View>,
-    last_finalized: Option<View>,
+    finalized: Known<View, ()>,
     /// The highest view of a lost vote.
     lost: Option<View>,
     /// The view m + 1 of its amnesia recovery.
@@ -50,7 +50,7 @@ impl Ballot {
         match statement {
             Statement::Notarize { view, block, .. } => {
                 let is_in_order = last_view(&self.notarized) <= Some(view)
-                    && is_above(self.last_finalized)
+                    && is_above(last_view(&self.finalized))
                     && is_above(last_view(&self.nullified));
                 let guards = [
                     ("amnesia-vote", !is_barred(view)),
@@ -63,7 +63,7 @@ impl Ballot {
             Statement::Finalize { view, block } => {
                 let guards = [
                     ("amnesia-vote", !is_barred(view)),
-                    ("S1-finalize", is_above(self.last_finalized)),
+                    ("S1-finalize", !self.finalized.contains_key(&view)),
                     ("S3-notarized", facts.is_notarized(Parent { view, hash: block })),
                     (
                         "S3-promise",
@@ -74,11 +74,13 @@ impl Ballot {
                 broken(Check::VoteDiscipline, &guards)
             }
             Statement::Nullify { view, highest } => {
-                let is_jump = view.0.saturating_sub(highest.0) >= MIN_JUMP;
+                // Late offers can raise a target by less than a jump.
+                let is_jump = view.0.saturating_sub(highest.0) >= MIN_JUMP
+                    || facts.certified.0 - facts.root.view.0 >= MIN_JUMP;
                 let guards = [
                     ("amnesia-nullify", !is_barred(highest)),
                     ("S1-nullify", is_above(last_view(&self.nullified))),
-                    ("S2-promise", self.last_finalized <= Some(highest)),
+                    ("S2-promise", last_view(&self.finalized) <= Some(highest)),
                     ("S2-highest", facts.has_notarization(highest)),
                     ("S1-current", is_jump || facts.is_open(view)),
                 ];
@@ -95,14 +97,17 @@ impl Ballot {
             Statement::Nullify { view, highest } => {
                 self.nullified.insert(view, highest);
             }
-            Statement::Finalize { view, .. } => self.last_finalized = Some(view),
+            Statement::Finalize { view, .. } => {
+                self.finalized.insert(view, ());
+            }
         }
     }
 
     /// Forgets the votes, and bars their views.
     pub(super) fn lose(&mut self) {
         let voted = last_view(&self.notarized).max(last_view(&self.nullified));
-        *self = Self { lost: self.lost.max(voted).max(self.last_finalized), ..Self::default() };
+        *self =
+            Self { lost: self.lost.max(voted).max(last_view(&self.finalized)), ..Self::default() };
     }
 
     /// Records a journaled `maximum`. The highest possible one only marks the start of a recovery.

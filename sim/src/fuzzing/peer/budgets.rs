@@ -57,7 +57,7 @@ impl Budget {
             // `limits.md`: a quarter of the inbound burst, and seven eighths of the rate.
             Self::Bytes => ("bytes on a link", INBOUND_BYTES / 4, 60 * (14 << 20)),
             Self::Frames => ("frames on a link", INBOUND_FRAMES / 4, 60 * 8_750),
-            // `consensus.md`, "Vote sync and catch-up".
+            // `messages.md`, "Vote sync and catch-up".
             Self::FinalBlockBytes => ("bytes of final blocks", 8_000_000, 60 * 8_000_000),
             // `subscriptions.md` and `limits.md`: 100 a second, and a work budget lasts ten seconds.
             Self::Pushes => ("pushes on a link", 1_000, 60 * 100),

@@ -1,5 +1,5 @@
 //! Checks the schedule of a long snapshot download, and which snapshots a node keeps for such
-//! downloads (`protocol/docs/consensus.md`, "Vote sync and catch-up").
+//! downloads (`protocol/docs/messages.md`, "Vote sync and catch-up").
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::BlockHash;

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use bitcraps_protocol::block::{Header, Height, ValidatorIndex, View};
-use bitcraps_protocol::consensus::{Message, Request, Statement, Status};
+use bitcraps_protocol::consensus::{Message, Statement, Status};
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::node::{HaltCause, JournalState, Node, Setup};
@@ -44,22 +44,22 @@ fn lost_block(rng: &mut Rng) -> Result<()> {
     same("its halt after that block from the host", test.halt(), Some(HaltCause::GameRestored))
 }
 
-/// Unsigned offers and old jump votes count only on the validators' own links.
+/// Jump votes without an offer may be old, and count only on the validators' own links.
 fn offers(rng: &mut Rng) -> Result<()> {
     let validators = pick(rng, &[2, 3, 4, 4]);
     let mut script = Script::new(validators, rng)?;
     script.advance(1)?;
     let mut test = Test::new(&script, 0, JournalState::Overridden, rng)?;
-    let unsigned = Message::Request(Request::Certificate { above: View(u64::MAX) });
     let jump = Statement::Nullify { view: View(1 << 52), highest: View(1) };
+    let sign = |(voter, other): (ValidatorIndex, &Identity)| {
+        [Message::Vote(jump.sign(voter, &other.keypair, &script.context()).into_inner())]
+    };
     let others = &script.members[1..validators];
-    for (voter, other) in (1..).map(ValidatorIndex).zip(others) {
-        let vote = jump.sign(voter, &other.keypair, &script.context()).into_inner();
-        test.pose(other, &[unsigned.clone(), Message::Vote(vote)])?;
-    }
+    let votes: Vec<_> = (1..).map(ValidatorIndex).zip(others).map(sign).collect();
+    others.iter().zip(&votes).try_for_each(|(other, vote)| test.pose(other, vote))?;
     test.rig.wait_ms(3_000)?;
     same("it jumps after offers on circuits in validators' names", test.has_jumped(), false)?;
-    others.iter().try_for_each(|other| test.send(other, std::slice::from_ref(&unsigned)))?;
+    others.iter().zip(&votes).try_for_each(|(other, vote)| test.send(other, vote))?;
     same("it jumps after the validators' own offers", test.has_jumped(), true)
 }
 

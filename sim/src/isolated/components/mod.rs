@@ -51,7 +51,6 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaws;
 
 type Test = (&'static str, fn(&mut Rng) -> Result<()>);
-type CanaryTest = (&'static str, fn(Flaws, &mut Rng) -> Result<()>);
 
 // These have the most cases, so several groups have them.
 const REMOVAL: Test = ("removal of a dealer", policies::proposals::removal);
@@ -152,22 +151,16 @@ pub(super) const GROUPS: [&[Test]; 6] = [
     ],
 ];
 
-/// The tests whose node takes the flaws of canaries. A run takes one, and counts its name.
-const CANARY_TESTS: [CanaryTest; 2] = [
-    ("restore beside an older release", policies::older_release::test),
-    ("roll with a pending complaint", policies::key_wait::pending_complaint),
-];
-
 /// Runs the group of tests that `seed` selects. Returns the first failure.
 pub(crate) fn run(seed: u64, rng: &Rng) -> Result<(), String> {
     let group = GROUPS[(seed % GROUPS.len() as u64) as usize];
     group.iter().try_for_each(|(name, test)| named(name, test(&mut rng.fork(name))))
 }
 
-/// Runs the one of [`CANARY_TESTS`] that `seed` selects. Returns its name.
-pub(crate) fn run_with(flaws: Flaws, seed: u64, rng: &Rng) -> Result<&'static str, String> {
-    let (name, test) = CANARY_TESTS[(seed % CANARY_TESTS.len() as u64) as usize];
-    named(name, test(flaws, &mut rng.fork(name))).map(|()| name)
+/// Runs the test whose node takes the flaws of canaries. Returns its name.
+pub(crate) fn run_with(flaws: Flaws, rng: &Rng) -> Result<&'static str, String> {
+    let name = "roll with a pending complaint";
+    named(name, policies::key_wait::pending_complaint(flaws, &mut rng.fork(name))).map(|()| name)
 }
 
 fn named(name: &str, result: Result<()>) -> Result<(), String> {

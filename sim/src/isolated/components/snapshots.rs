@@ -66,7 +66,7 @@ pub(super) fn download(rng: &mut Rng) -> Result<()> {
 }
 
 /// If the validator of a snapshot's later epoch may have jumped since, a newcomer accepts only that
-/// validator's offer (`protocol/docs/consensus.md`, "Branches").
+/// validator's offer (`protocol/docs/going-back.md`, "Branches").
 fn trust(script: &Script, rng: &mut Rng) -> Result<()> {
     let guest = Identity::new(rng);
     for (who, other) in [

@@ -1,4 +1,4 @@
-//! Tests amnesia recovery (`protocol/docs/consensus.md`), also across the end of an epoch (rule
+//! Tests amnesia recovery (`protocol/docs/going-back.md`), also across the end of an epoch (rule
 //! E10).
 
 use std::time::Duration;
@@ -100,6 +100,7 @@ fn harmless_votes(it: &mut Harness) -> Outcome {
 /// With f = 0, only the operator can let the validator vote.
 pub(super) fn operator(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[2, 3], rng)?;
+    it.vouches = false;
     let outputs = it.restart(0, JournalState::Lost)?;
     expect("its bar, although f is 0", barred(&outputs), None)?;
     require(it.wait(LONGEST_VIEW)?.cast().is_empty(), "it votes without its journal")?;

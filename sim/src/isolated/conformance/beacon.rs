@@ -1,4 +1,4 @@
-//! Tests when a beacon releases its share (rules R1 and R2 in `protocol/docs/consensus.md`), which
+//! Tests when a beacon releases its share (rules R1 and R2 in `protocol/docs/dice.md`), which
 //! shares it accepts, and when it requests missing ones.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Tests whose word makes a node halt on a block of another branch (`protocol/docs/consensus.md`,
+//! Tests whose word makes a node halt on a block of another branch (`protocol/docs/going-back.md`,
 //! "Branches"). The harness fails on every halt that a test does not expect.
 
 use bitcraps_protocol::block::{Height, View};

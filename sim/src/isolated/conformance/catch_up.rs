@@ -1,4 +1,4 @@
-//! Tests both sides of the transfer of final blocks (`protocol/docs/consensus.md`, "Vote sync and
+//! Tests both sides of the transfer of final blocks (`protocol/docs/messages.md`, "Vote sync and
 //! catch-up").
 
 use std::collections::{BTreeMap, VecDeque};

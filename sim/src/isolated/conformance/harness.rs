@@ -15,7 +15,7 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use super::peers::{Peers, list};
-use super::{Outcome, expect, pick};
+use super::{Outcome, expect, pick, response_to};
 
 /// A body that fails to execute, and one that is valid but against the voting policy.
 pub(super) const INVALID: Bytes = Bytes::from_static(b"invalid");
@@ -46,6 +46,8 @@ pub(super) struct Harness {
     pub(super) body: Bytes,
     /// Whether [`step`](Self::step) answers its requests for blocks.
     pub(super) serves_blocks: bool,
+    /// Whether the other validators respond at once to a validator that only doubts its journal.
+    pub(super) vouches: bool,
     /// The lowest height that its journal can load.
     pub(super) oldest: Height,
     founders: Peers,
@@ -78,6 +80,7 @@ impl Harness {
             links: peers.voters.iter().copied().map(link_to).collect(),
             body: Bytes::new(),
             serves_blocks: true,
+            vouches: true,
             oldest: Height(0),
             founders: peers.clone(),
             peers,
@@ -342,6 +345,17 @@ impl Harness {
             }
             Output::Load(height) => {
                 Input::Loaded { height: *height, decided: self.load(*height).cloned() }
+            }
+            Output::Broadcast { message: Message::Inquiry(request), .. }
+                if self.vouches && self.node.abstains().is_none() =>
+            {
+                for voter in self.peers.voters.clone() {
+                    let (key, view) = (self.peers.key(voter), self.node.view());
+                    let response = response_to(request, voter, key, &self.peers.context, view);
+                    let message = Message::Answer(response);
+                    self.node.handle(self.now, Input::Received { link: self.links[0], message });
+                }
+                return Ok(());
             }
             Output::Halt(reason) => return Err(format!("it halts: {reason}")),
             _ => return Ok(()),

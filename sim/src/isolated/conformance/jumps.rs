@@ -1,12 +1,12 @@
 //! Tests when a validator offers and makes a jump, and above all when it must not
-//! (`protocol/docs/consensus.md`, "Going back in time").
+//! (`protocol/docs/going-back.md`).
 
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
-    Certificate, Decided, Input, JournalState, Message, Nullification, Output, Request, Statement,
-    Status, ViewResponse,
+    Certificate, Decided, Input, JournalState, Message, Nullification, Output, Statement, Status,
+    ViewResponse,
 };
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::rng::Rng;
@@ -21,8 +21,6 @@ use crate::checks::is_jump;
 use crate::clock::START_UNIX_MS;
 use crate::plan::shuffle;
 
-/// The unsigned offer of release 0.5.0.
-const LEGACY_OFFER: Message = Message::Request(Request::Certificate { above: View(u64::MAX) });
 const OFFER_LIFETIME: Duration = Duration::from_secs(30);
 /// The greatest distance between the final views of an offer and of a receiver without doubts.
 const RECENT_VIEWS: u64 = 64;
@@ -50,8 +48,8 @@ pub(super) fn intact(rng: &mut Rng) -> Outcome {
         outputs.add(it.wait(OFFER_LIFETIME)?);
         for voter in hostile.iter().chain(hostile) {
             let lure = View(target.0 + 1 + rng.below(1_000));
-            let messages = [offer(&it, *voter, lure), jump_vote(&it, *voter, lure), LEGACY_OFFER];
-            for message in messages.into_iter().take(1 + rng.below(3) as usize) {
+            let messages = [offer(&it, *voter, lure), jump_vote(&it, *voter, lure)];
+            for message in messages.into_iter().take(1 + rng.below(2) as usize) {
                 outputs.add(it.receive_on(it.link_of(*voter), message)?);
             }
         }
@@ -92,7 +90,9 @@ pub(super) fn consent(rng: &mut Rng) -> Outcome {
 fn consent_after(journal_state: JournalState, rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 7], rng)?;
     it.grow(1)?;
+    it.vouches = false;
     let outputs = restart(&mut it, journal_state, 0)?;
+    it.vouches = true;
     let has_flag = journal_state == JournalState::Accepted;
     recover(&mut it, nonce(&outputs)?)?;
     let is_restarted = rng.below(3) == 0;
@@ -122,6 +122,7 @@ fn recover(it: &mut Harness, nonce: Hash) -> Outcome {
 /// A restored validator keeps offering and casts no vote, until a quorum offers or f + 1 vouch for it.
 pub(super) fn restored(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[2, 3, 4, 4, 5, 7], rng)?;
+    it.vouches = false;
     it.restart(0, JournalState::Lost)?;
     let mut outputs = restart(&mut it, JournalState::Overridden, 0)?;
     outputs.add(waits(&mut it, "alone")?);
@@ -136,7 +137,7 @@ pub(super) fn restored(rng: &mut Rng) -> Outcome {
     }
     expect("the votes of a restored validator", outputs.cast(), Vec::new())?;
     shuffle(&mut it.peers.voters, rng);
-    if rng.below(3) == 0 { vouch(&mut it, nonce(&outputs)?) } else { agree(&mut it, rng) }
+    if rng.below(3) == 0 { vouch(&mut it, nonce(&outputs)?) } else { agree(&mut it) }
 }
 
 /// With `--accept-lost-journal`, one of four or more validators doubts even a complete journal, each
@@ -144,6 +145,7 @@ pub(super) fn restored(rng: &mut Rng) -> Outcome {
 pub(super) fn accepted_copy(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5, 7], rng)?;
     it.grow(1 + rng.below(2))?;
+    it.vouches = false;
     for is_last in [false, true] {
         let mut outputs = restart(&mut it, JournalState::Accepted, 0)?;
         if rng.below(2) == 0 {
@@ -151,18 +153,72 @@ pub(super) fn accepted_copy(rng: &mut Rng) -> Outcome {
         }
         outputs.add(waits(&mut it, "with a complete journal")?);
         if is_last {
-            agree(&mut it, rng)?;
+            agree(&mut it)?;
             it.skip()?;
         } else {
             vouch(&mut it, nonce(&outputs)?)?;
         }
         it.grow(2)?;
     }
+    it.vouches = true;
     if rng.below(2) == 0 {
         restart(&mut it, JournalState::Known, 1)?;
     }
     it.receive(jump_vote(&it, it.peers.own, it.node.view().next()))?;
     require(it.node.abstains().is_some(), "it ignores another process with its key")
+}
+
+/// One of four or more validators doubts every restart. A jump below the target of its own clock may
+/// come from replayed offers, so it votes only once others vouch for it.
+pub(super) fn restarted(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 5, 7], rng)?;
+    it.grow(1 + rng.below(2))?;
+    it.vouches = false;
+    let mut outputs = restart(&mut it, JournalState::Known, 1)?;
+    outputs.add(it.wait(2 * SECOND - Duration::from_millis(1))?);
+    stays(&outputs, "a restart less than 2 s ago")?;
+    waits(&mut it, "that has only restarted")?;
+    let voters = it.peers.voters.clone();
+    if rng.below(2) == 0 {
+        let mut jumped = Outputs::default();
+        for voter in &voters[..it.peers.quorum() - 1] {
+            jumped.add(it.receive_on(GUEST, offer(&it, *voter, view_on(0)))?);
+        }
+        expect("its jumps with a quorum below its clock", jumps(&jumped), vec![view_on(0)])?;
+        it.skip()?;
+        waits(&mut it, "after a jump below its clock")?;
+    }
+    let (own, nonce, view) = (it.peers.own, nonce(&outputs)?, it.node.view());
+    for voter in &voters[..it.peers.faults()] {
+        it.receive(Message::Answer(view_response(&it, own, nonce, *voter, view)))?;
+    }
+    let block = it.next_block()?;
+    expect("its votes after f responses", it.propose(&block)?.cast(), Vec::new())?;
+    let last = view_response(&it, own, nonce, voters[it.peers.faults()], view);
+    let outputs = it.receive(Message::Answer(last))?;
+    require(outputs.notarizes(), "it does not vote at once after f + 1 responses")
+}
+
+/// A validator joins a single offer that lasts, once its view is stuck, and only up to its own clock.
+pub(super) fn stuck(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 7], rng)?;
+    restart(&mut it, JournalState::Known, 1)?;
+    let (voter, target) = (it.peers.voters[0], view_on(pick(&[0, 2], rng)));
+    for _ in 0..4 {
+        let mut outputs = it.receive(offer(&it, voter, target))?;
+        outputs.add(it.wait(5 * SECOND)?);
+        stays(&outputs, "one offer while blocks become final")?;
+        it.grow(1)?;
+    }
+    let mut outputs = Outputs::default();
+    for _ in 0..12 {
+        outputs.add(it.wait(5 * SECOND)?);
+        outputs.add(it.receive(offer(&it, voter, target))?);
+    }
+    let joined = offered(&outputs).ok_or("it does not join a lasting offer while it is stuck")?;
+    let clock = View(it.node.clock(it.now).0 * 1_000);
+    let is_right = if target < clock { joined == target } else { joined <= clock };
+    require(is_right, &format!("it joins {target} with {joined}, at the time {clock}"))
 }
 
 /// Requires that a restored validator only repeats its offer.
@@ -216,14 +272,13 @@ fn vouch(it: &mut Harness, nonce: Hash) -> Outcome {
 }
 
 /// Gives a validator in doubt one offer less than a quorum, near misses of the last, and then that.
-fn agree(it: &mut Harness, rng: &mut Rng) -> Outcome {
+fn agree(it: &mut Harness) -> Outcome {
     let target = view_on(1);
     let voters = it.peers.voters.clone();
     let last = voters[0];
     let mut outputs = Outputs::default();
     if it.peers.quorum() > 2 {
-        let expiring = if rng.below(2) == 0 { offer(it, last, target) } else { LEGACY_OFFER };
-        outputs.add(it.receive_on(link_to(last), expiring)?);
+        outputs.add(it.receive_on(link_to(last), offer(it, last, target))?);
         outputs.add(it.wait(OFFER_LIFETIME)?);
     }
     for voter in &voters[1..it.peers.quorum() - 1] {
@@ -243,10 +298,10 @@ fn agree(it: &mut Harness, rng: &mut Rng) -> Outcome {
 /// After its jump, a validator takes the ancestors of its tip from a guest, and no lost block.
 pub(super) fn ancestors(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5, 7], rng)?;
-    it.serves_blocks = false;
+    (it.serves_blocks, it.vouches) = (false, false);
     restart(&mut it, JournalState::Overridden, 0)?;
     waits(&mut it, "alone")?;
-    agree(&mut it, rng)?;
+    agree(&mut it)?;
     let old = it.peers.chain([1, 2, 3]);
     let fork = old[1].block.as_parent();
     let mut current = old[..2].to_vec();
@@ -304,13 +359,13 @@ pub(super) fn few(rng: &mut Rng) -> Outcome {
         for (what, message) in near_misses(&it, voter, view_on(1)) {
             stays(&it.receive_on(GUEST, message)?, what)?;
         }
-        for message in [offer(&it, voter, view_on(1)), LEGACY_OFFER] {
-            stays(&it.receive_on(link_to(voter), message)?, "the restarts of the others")?;
-        }
+        let message = offer(&it, voter, view_on(1));
+        stays(&it.receive_on(link_to(voter), message)?, "the restarts of the others")?;
     }
+    it.vouches = false;
     let outputs = restart(&mut it, JournalState::Known, 0)?;
     require(offered(&outputs).is_some(), "it offers no jump after a restart")?;
-    agree(&mut it, rng)
+    agree(&mut it)
 }
 
 /// A sole validator jumps once at every start but the first, whatever a guest sends. It stops only for
@@ -371,7 +426,6 @@ fn pester(it: &mut Harness) -> Outcome<Outputs> {
     decided.block.header.time.0 += 1;
     let mut outputs = Outputs::default();
     for message in [
-        LEGACY_OFFER,
         offer(it, it.peers.own, view),
         Message::Status(Status { view, finalized: Height(1_000) }),
         Message::Vote(vote),
@@ -393,7 +447,6 @@ fn near_misses(it: &Harness, voter: ValidatorIndex, target: View) -> Vec<(&'stat
     };
     let response = view_response(it, it.peers.own, Hash([0; 32]), voter, target);
     vec![
-        ("a guest's unsigned offer", LEGACY_OFFER),
         ("a replayed jump vote", jump_vote(it, voter, target)),
         ("a replay of its own offer", offer(it, it.peers.own, target)),
         ("an offer with another's signature", signed(it.peers.own, context)),
@@ -432,9 +485,8 @@ fn jump_vote(it: &Harness, voter: ValidatorIndex, view: View) -> Message {
 
 /// Requires that the validator neither offers nor jumps.
 fn stays(outputs: &Outputs, cause: &str) -> Outcome {
-    let offers = offered(outputs).is_some() || outputs.sent().any(|it| *it.1 == LEGACY_OFFER);
     require(jumps(outputs).is_empty(), &format!("it jumps because of {cause}"))?;
-    require(!offers, &format!("it offers a jump because of {cause}"))
+    require(offered(outputs).is_none(), &format!("it offers a jump because of {cause}"))
 }
 
 /// Returns the target of the last signed offer.

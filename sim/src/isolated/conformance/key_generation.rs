@@ -1,5 +1,5 @@
 //! Tests the steps of key generation at their thresholds and deadlines
-//! (`protocol/docs/consensus.md`, "The dice key"), on drawn states without deals.
+//! (`protocol/docs/dice.md`, "The dice key"), on drawn states without deals.
 
 use std::collections::BTreeSet;
 

@@ -71,7 +71,8 @@ pub(super) struct Model {
     /// The first vote of each kind.
     votes: BTreeMap<(View, Kind, ValidatorIndex), Vote>,
     proposals: BTreeMap<View, BlockHash>,
-    equivocated: BTreeSet<View>,
+    /// The views that it has left by the certificate of a later one.
+    overtaken: BTreeSet<View>,
     /// The last votes that it may have stored, and those that it must have stored.
     last_received: LastVotes,
     last_stored: LastVotes,
@@ -141,7 +142,7 @@ impl Model {
             notarized: [highest].into(),
             votes: votes.iter().map(slot).collect(),
             proposals: BTreeMap::new(),
-            equivocated: BTreeSet::new(),
+            overtaken: BTreeSet::new(),
             last_received: BTreeMap::new(),
             last_stored: BTreeMap::new(),
             last_failed: BTreeMap::new(),
@@ -210,7 +211,7 @@ impl Model {
             Message::Gathered(aggregate) => match &aggregate.quorum {
                 Quorum::Notarization(notarization) => self.notarization(it, notarization),
                 Quorum::Finalization(finalization) => {
-                    finalization.votes().for_each(|vote| _ = self.store(it, vote));
+                    finalization.votes().for_each(|vote| _ = self.store(vote));
                     let block = Parent { view: finalization.view, hash: finalization.block };
                     self.finalized = self.finalized.max(block);
                 }
@@ -225,25 +226,25 @@ impl Model {
     }
 
     fn notarization(&mut self, it: &Harness, notarization: &Notarization) {
-        notarization.votes().for_each(|vote| _ = self.store(it, vote));
+        notarization.votes().for_each(|vote| _ = self.store(vote));
         self.hold(it, block_of(notarization));
     }
 
     fn nullification(&mut self, it: &Harness, nullification: &Nullification) {
-        nullification.votes().for_each(|vote| _ = self.store(it, vote));
+        nullification.votes().for_each(|vote| _ = self.store(vote));
         if oracle::highest(nullification) <= self.highest.view.0 {
             self.end_view(it, nullification.view, false);
         }
     }
 
     fn vote(&mut self, it: &Harness, vote: Vote) {
-        if self.store(it, vote) {
+        if self.store(vote) {
             self.count(it, vote.view());
         }
     }
 
     /// Returns whether the vote is the first of its kind.
-    fn store(&mut self, it: &Harness, vote: Vote) -> bool {
+    fn store(&mut self, vote: Vote) -> bool {
         let (view, voter) = (vote.view(), vote.voter);
         let last = self.last_received.entry(voter).or_default();
         *last = view.max(*last);
@@ -255,11 +256,6 @@ impl Model {
         let mut earlier = self.votes.values().filter(|earlier| earlier.voter == voter);
         if earlier.any(|earlier| contradict(&earlier.statement, &vote.statement)) {
             self.guilty.insert(voter);
-        }
-        if (kind(&vote), voter) == (Kind::Notarize, it.peers.leader(view))
-            && self.signed_by_leader(it, view).is_some_and(|first| Some(first) != voted(&vote))
-        {
-            self.equivocated.insert(view);
         }
         let is_new = !self.votes.contains_key(&(view, kind(&vote), voter));
         self.votes.entry((view, kind(&vote), voter)).or_insert(vote);
@@ -299,7 +295,8 @@ impl Model {
         self.notarized.insert(block);
         self.highest = self.highest.max(block);
         let finalize = Statement::Finalize { view: block.view, block: block.hash };
-        if block.view >= self.view && self.may_finalize(block) {
+        let is_open = block.view >= self.view || self.overtaken.contains(&block.view);
+        if is_open && self.finalized.view < block.view && self.is_consistent(&finalize) {
             self.due.push(finalize);
         }
         self.end_view(it, block.view, true);
@@ -316,7 +313,11 @@ impl Model {
             *self.timeouts.entry(leader).or_default() += 1;
         }
         if view >= self.view {
-            self.timers.end_view(it.now, it.peers.leader(self.view), has_succeeded);
+            let has_block = self.proposals.get(&view) == Some(&self.highest.hash)
+                || it.node.header(&self.highest.hash).is_some();
+            let lags = !has_block || self.finalized.view > self.root.view;
+            self.timers.end_view(it.now, it.peers.leader(self.view), has_succeeded, lags);
+            self.overtaken.extend((self.view.0..view.0).map(View));
             (self.view, self.active) = (view.next(), it.now);
             self.last_failed.extend((!has_succeeded).then(|| (it.peers.leader(view), view)));
         }
@@ -391,8 +392,7 @@ impl Model {
             Statement::Finalize { view, block } => {
                 let block = Parent { view, hash: block };
                 require(self.notarized.contains(&block), "it has no notarization (S3)")?;
-                require(journalled.highest >= block, "the notarization is not journalled (S5)")?;
-                require(self.may_finalize(block), "the leader has signed two blocks (S3)")
+                require(journalled.highest >= block, "the notarization is not journalled (S5)")
             }
         }
     }
@@ -438,6 +438,8 @@ impl Model {
         require(is_final, "it reports a block as final that no quorum has finalized")?;
         require(it.has_due_checkpoint(block.header.height), "it omits a checkpoint")?;
         self.root = block.as_parent();
+        let later_views = self.view.0.saturating_sub(self.root.view.0 + 1);
+        self.timers.finalize(it.peers.leader(self.root.view), later_views as u32);
         self.votes.retain(|(view, ..), _| *view > self.root.view);
         Ok(())
     }
@@ -455,7 +457,7 @@ impl Model {
         }
         for statement in std::mem::take(&mut self.due) {
             let is_cast = self.cast.iter().any(|(_, vote)| vote.statement == statement);
-            require(is_cast, "it does not vote to finalize a notarized block")?;
+            require(is_cast, &format!("it does not cast {statement:?} in view {}", self.view))?;
         }
         if let Some(why) = self.reason_to_nullify(it).filter(|_| !self.has_cast(Kind::Nullify)) {
             return Err(format!("it does not nullify view {}, although {why}", self.view));
@@ -540,11 +542,6 @@ impl Model {
 
     fn may_notarize(&self) -> bool {
         self.cast.iter().all(|(_, vote)| vote.view() < self.view)
-    }
-
-    fn may_finalize(&self, Parent { view, hash: block }: Parent) -> bool {
-        self.is_consistent(&Statement::Finalize { view, block })
-            && !self.equivocated.contains(&view)
     }
 
     fn has_leader_given_up(&self, it: &Harness) -> bool {

@@ -1,4 +1,4 @@
-//! Tests how a validator gets and serves what gossip has lost (`protocol/docs/consensus.md`, "Vote
+//! Tests how a validator gets and serves what gossip has lost (`protocol/docs/messages.md`, "Vote
 //! sync and catch-up"), and where it sends votes for aggregation.
 
 use std::collections::BTreeSet;

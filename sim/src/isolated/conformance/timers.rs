@@ -1,7 +1,7 @@
-//! A model of the view timeout (`protocol/docs/consensus.md`, "Pacemaker").
+//! A model of the view timeout (`protocol/docs/timeouts.md`).
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
@@ -11,7 +11,6 @@ use bitcraps_protocol::time::Time;
 const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(250);
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(30);
-const MOST_DOUBLINGS: u32 = 6;
 const QUIET: Duration = Duration::from_secs(10);
 const BRISK: Duration = Duration::from_millis(200);
 
@@ -26,9 +25,11 @@ pub(super) struct Timers {
     doublings: u32,
     validators: usize,
     gathers: bool,
-    /// For each view, whether it has failed.
-    failed: Vec<bool>,
-    has_doubled: bool,
+    /// The leaders with a final block since the timeout was last reset, the views without one, and
+    /// those that have lasted 1.5 timeouts.
+    leaders: BTreeSet<ValidatorIndex>,
+    unfinalized: u32,
+    overdue: u32,
 }
 
 impl Timers {
@@ -41,8 +42,9 @@ impl Timers {
             doublings: 0,
             validators,
             gathers,
-            failed: Vec::new(),
-            has_doubled: false,
+            leaders: BTreeSet::new(),
+            unfinalized: 0,
+            overdue: 0,
         }
     }
 
@@ -56,9 +58,18 @@ impl Timers {
         now + self.timeout() / 2 >= self.view_end().min(self.idle_end() + self.timeout())
     }
 
-    pub(super) fn end_view(&mut self, now: Time, leader: ValidatorIndex, is_notarized: bool) {
+    /// Ends a view. A validator `lags` while it lacks the notarized block, or holds a finalization above
+    /// its final block.
+    pub(super) fn end_view(
+        &mut self,
+        now: Time,
+        leader: ValidatorIndex,
+        is_notarized: bool,
+        lags: bool,
+    ) {
         let is_skipped = !is_notarized && !self.is_half_over(now);
-        let is_prompt = now < self.view_end() + self.timeout() / 4;
+        let is_measured = self.started.is_some() || !is_notarized;
+        let is_overdue = is_measured && now >= self.view_end() + self.timeout() / 2;
         let length = self.started.take().map(|started| now.since(started));
         // Karn's algorithm.
         let is_late = length > Some(self.timeout());
@@ -67,21 +78,21 @@ impl Timers {
             let smoothed = self.smoothed.entry(leader).or_insert(sample);
             *smoothed = (*smoothed + sample) / 2;
         }
-        let has_succeeded = is_notarized && !is_late;
         self.entered = now;
-        self.failed.push(!has_succeeded);
-        let recent = self.failed.iter().rev().take(self.validators).filter(|failed| **failed);
-        let has_few_failures = recent.count() <= 2 * self.faults();
-        let is_repeated = self.has_doubled && (is_prompt || is_notarized);
-        let is_excused = is_repeated || is_prompt && is_notarized;
-        if is_skipped || !has_succeeded && is_excused && has_few_failures {
-            return;
+        self.unfinalized += u32::from(!is_skipped && (is_late || !is_notarized || !lags));
+        self.overdue += u32::from(is_overdue);
+        let failed = self.unfinalized.saturating_sub(if self.gathers { 3 } else { 1 });
+        self.doublings = self.overdue.max(failed / (self.faults() as u32 + 1));
+    }
+
+    /// Records a final block, after whose view so many others have ended.
+    pub(super) fn finalize(&mut self, leader: ValidatorIndex, later_views: u32) {
+        self.unfinalized = self.unfinalized.saturating_sub(1);
+        self.leaders.insert(leader);
+        if self.leaders.len() > self.faults() {
+            self.leaders.clear();
+            (self.unfinalized, self.overdue) = (self.unfinalized.min(later_views), 0);
         }
-        self.has_doubled = !has_succeeded;
-        self.doublings = match has_succeeded {
-            true => self.doublings.saturating_sub(1),
-            false => MOST_DOUBLINGS.min(self.doublings + 1),
-        };
     }
 
     const fn faults(&self) -> usize {
@@ -99,7 +110,7 @@ impl Timers {
     }
 
     fn timeout(&self) -> Duration {
-        (self.undoubled() * 2_u32.pow(self.doublings)).min(LONGEST_TIMEOUT)
+        (self.undoubled() * 2_u32.pow(self.doublings.min(16))).min(LONGEST_TIMEOUT)
     }
 
     fn undoubled(&self) -> Duration {

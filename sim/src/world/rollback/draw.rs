@@ -18,7 +18,8 @@ impl Rollback<'_> {
         if self.faults > 0 {
             self.quorum_night(self.faults, 0, rng)?;
             let copy_halves = rng.fork("copies").below(4).min(2);
-            return self.quorum_night(self.validators().len() - 1, copy_halves, rng);
+            self.quorum_night(self.validators().len() - 1, copy_halves, rng)?;
+            return self.snapshot_night(rng);
         }
         if self.world.run_config.has_script(Script::FastClock) {
             self.fast_clock_night(rng)?;
@@ -168,6 +169,28 @@ impl Rollback<'_> {
             }
         }
         self.decide(Step::Roll { rolls: 1 })?;
+        self.end_night()
+    }
+
+    /// The machines of all, some or one of the validators return to a snapshot, and nobody is told.
+    fn snapshot_night(&mut self, rng: &mut Rng) -> Result<(), Violation> {
+        let backup = self.decide_backup()?;
+        self.decide(Step::Roll { rolls: 4 })?;
+        self.stop_players(1 + rng.below(2), rng)?;
+        let mut lost = self.validators();
+        shuffle(&mut lost, rng);
+        let some = 2 + rng.below(lost.len() as u64 - 2) as usize;
+        lost.truncate(pick(&[1, some, lost.len(), lost.len()], rng));
+        self.decide(Step::LoseDisks { nodes: NodeSet::of(&lost) })?;
+        let is_staggered = rng.below(2) == 0;
+        for node in lost {
+            self.decide(Step::StartFromCopy { node: node as u8, backup })?;
+            let seconds = PAUSES_S[rng.below(PAUSES_S.len() as u64) as usize];
+            if is_staggered && seconds > 0 {
+                self.decide(Step::Wait { seconds })?;
+            }
+        }
+        self.decide(Step::Roll { rolls: 4 })?;
         self.end_night()
     }
 

@@ -1,5 +1,5 @@
 //! The last phase of a run in which validators go back in time, again and again
-//! (`protocol/docs/consensus.md`, "Going back in time"). Its [`Step`]s are decisions.
+//! (`protocol/docs/going-back.md`). Its [`Step`]s are decisions.
 //!
 //! The other checks assume one chain, so they end here, and [`Branches`](crate::checks::Branches) takes
 //! over. People follow the advice of their nodes: they reset a node that says that the game was
@@ -161,6 +161,9 @@ impl Rollback<'_> {
             Step::AcceptCopy { node, backup } => {
                 self.restore(node.into(), Some(backup), Method::AcceptedCopy);
             }
+            Step::StartFromCopy { node, backup } => {
+                self.restore(node.into(), Some(backup), Method::Copy);
+            }
             Step::Newcomer => self.welcome_newcomer()?,
             Step::Settle => self.settle()?,
             Step::Accuse => {
@@ -201,9 +204,9 @@ impl Rollback<'_> {
                 is_small && self.backups.contains_key(&backup)
             }
             Step::LoseDisks { .. } => !is_small,
-            Step::Restore { node, .. } | Step::AcceptCopy { node, .. } => {
-                self.diskless.contains(&node.into())
-            }
+            Step::Restore { node, .. }
+            | Step::AcceptCopy { node, .. }
+            | Step::StartFromCopy { node, .. } => self.diskless.contains(&node.into()),
         }
     }
 
@@ -249,13 +252,13 @@ impl Rollback<'_> {
     }
 
     /// Follows the advice of several validators: resets one that has halted, and overrides the lost
-    /// journal of one of two or three that does not vote. A sole validator must need neither.
+    /// journal of one that does not vote, if the rest are no quorum. A sole validator must need neither.
     fn advise_validators(&mut self) -> Result<(), Violation> {
         let validators = self.validators();
         for node in validators.iter().copied().filter(|_| validators.len() > 1) {
             self.reset_halted(node..node + 1)?;
             self.reset_if_disputed(node);
-            if self.faults == 0 && self.status(node).is_some_and(|it| it.abstains.is_some()) {
+            if self.needs_override(node) {
                 self.world.log(Some(node), "Restarts with --accept-lost-journal".to_owned());
                 self.world.count("operator overrode a lost journal");
                 self.world.diagnosis.operator_step("lost journal overridden");
@@ -265,6 +268,12 @@ impl Rollback<'_> {
             }
         }
         Ok(())
+    }
+
+    fn needs_override(&self, node: usize) -> bool {
+        let abstains = |node: usize| self.status(node).map(|it| it.abstains.is_some());
+        let missing = self.validators().into_iter().filter(|it| abstains(*it) != Some(false));
+        abstains(node) == Some(true) && missing.count() > self.faults
     }
 
     /// Resets the nodes that have halted, and checks that they had the reason that they give.

@@ -48,6 +48,7 @@ impl Rollback<'_> {
     /// Starts a validator that has lost its disk from a backup, or else from the oldest one.
     pub(super) fn restore(&mut self, node: usize, backup: Option<u8>, method: Method) {
         let backup = backup.and_then(|it| self.backups.get(&it)).or(self.backups.values().next());
+        let validators = self.world.checks.validating().len();
         if let Some(backup) = backup.filter(|_| self.diskless.remove(&node)) {
             // A documented limit: if the others vouch for it, it may contradict a lost vote of their
             // current view.
@@ -55,6 +56,13 @@ impl Rollback<'_> {
             let current = self.intact.iter().filter_map(|it| history.views.get(it)).min();
             if let Some(view) = current.filter(|_| self.intact.len() > self.faults) {
                 history.branches.excuse_votes(node, *view);
+            }
+            if method == Method::Copy {
+                self.world.count(match self.intact.len() {
+                    0 => "all validators of four or more rolled back",
+                    intact if intact + 1 < validators => "some validators rolled back",
+                    _ => "one of four or more validators rolled back",
+                });
             }
             backup.start(self.world, node, method);
         }

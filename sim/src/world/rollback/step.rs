@@ -30,6 +30,7 @@ pub(crate) enum Step {
     Settle,
     Accuse,
     AcceptCopy { node: u8, backup: u8 },
+    StartFromCopy { node: u8, backup: u8 },
 }
 
 /// Some of the first eight nodes.
@@ -61,6 +62,7 @@ impl Step {
             | Self::ShiftClock { .. }
             | Self::Restore { .. }
             | Self::AcceptCopy { .. }
+            | Self::StartFromCopy { .. }
             | Self::Newcomer
             | Self::Settle => false,
         }
@@ -101,6 +103,9 @@ impl fmt::Display for Step {
             Self::Restore { node, backup } => write!(f, "Node {node} {} {backup}", Method::Restore),
             Self::AcceptCopy { node, backup } => {
                 write!(f, "Node {node} {} {backup}", Method::AcceptedCopy)
+            }
+            Self::StartFromCopy { node, backup } => {
+                write!(f, "Node {node} {} {backup}", Method::Copy)
             }
             Self::Newcomer => write!(f, "A new node meets a player on a lost branch, if any"),
             Self::Settle => write!(f, "All nodes start, and must reach the host's branch"),

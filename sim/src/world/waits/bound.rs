@@ -16,7 +16,7 @@ pub(super) const fn timer(name: &'static str, millis: u64) -> Timer {
     Timer(name, Duration::from_millis(millis))
 }
 
-// `protocol/docs/consensus.md`
+// `protocol/docs/timeouts.md`, `messages.md`, `going-back.md` and `dice.md`
 pub(super) const FIRST_TIMEOUT: Timer = timer("first view timeout", 1_000);
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(250);
 pub(super) const QUIET: Timer = timer("quiet interval", 10_000);
@@ -26,6 +26,8 @@ pub(super) const VOTE_RETRY: Timer = timer("retransmission of votes", 500);
 pub(super) const OFFER: Timer = timer("offer of pending transactions", 1_000);
 pub(super) const BLOCK_REQUEST: Timer = timer("request for a missed block", 250);
 pub(super) const FETCH: Timer = timer("unanswered request for final blocks", 2_000);
+pub(super) const DOUBT: Timer = timer("wait before an offer to jump", 2_000);
+pub(super) const SURVEY: Timer = timer("repeated request for views", 250);
 pub(super) const SHARE_REQUEST: Timer = timer("wait for missing shares", 500);
 pub(super) const KEY_STEP: Timer = timer("step of key generation", 1);
 pub(super) const KEY_STAGE: Timer = timer("timer of a stage of key generation", 5_000);

@@ -11,7 +11,7 @@ use super::outages::ADAPTING_ROUNDS;
 use super::play::Seat;
 use super::{Calm, Outcome, full_nodes};
 use crate::adversary::{
-    AGAINST_PROBATION, AGAINST_TIMEOUT, FRAMING, Strategy, needs_adjacent_leaders,
+    AGAINST_PROBATION, AGAINST_TIMEOUT, FRAMING, STARVING, Strategy, needs_adjacent_leaders,
 };
 use crate::checks::Check;
 use crate::process::Process;
@@ -50,9 +50,10 @@ impl Calm<'_> {
         self.first_key()?;
         let seat = self.sit(crate::plan::first_honest(&self.world.roles))?;
         self.rounds(seat, ADAPTING_ROUNDS)?;
-        // The others differ only in the leaders' places, which this script sets anyway.
+        // The others differ only in the leaders' places, which this script sets anyway. One needs
+        // slower links than a calm run has.
         let distinct = AGAINST_TIMEOUT.iter().filter(|each| !needs_adjacent_leaders(each.name));
-        let strategies: Vec<_> = distinct.collect();
+        let strategies: Vec<_> = distinct.filter(|each| each.name != STARVING).collect();
         let strategy = strategies[self.rng.below(strategies.len() as u64) as usize];
         self.set_strategy(Some(strategy));
         // A round spans two rotations at most.

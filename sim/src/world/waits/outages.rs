@@ -6,7 +6,8 @@ use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::Command;
 
 use super::bound::{
-    BLOCK_REQUEST, Bound, FIRST_TIMEOUT, GOSSIP_REPAIR, HANDSHAKE, OFFER, QUIET, VOTE_RETRY, timer,
+    BLOCK_REQUEST, Bound, DOUBT, FIRST_TIMEOUT, GOSSIP_REPAIR, HANDSHAKE, OFFER, QUIET, SURVEY,
+    VOTE_RETRY, timer,
 };
 use super::play::Seat;
 use super::{Calm, HOST, Outcome};
@@ -77,10 +78,10 @@ impl Calm<'_> {
     pub(super) fn restarts(&mut self, seats: &[Seat]) -> Outcome {
         for seat in seats {
             self.restart(self.validators())?;
-            // A new process counts a leader as absent until its first vote. If only some of a quorum
-            // have that vote in time, the view can end only by its timeout.
-            let splits = u32::from(self.tolerated() > 0);
-            let bound = self.restart_bound(seat.player).times(splits, FIRST_TIMEOUT);
+            // Four or more wait for somebody to vouch for them, and then jump. Those who have offered
+            // more than the target may have to ask again.
+            let jumps = u32::from(self.tolerated() > 0);
+            let bound = self.restart_bound(seat.player).times(jumps, DOUBT).times(jumps, SURVEY);
             self.round("wait for a roll after a restart", *seat, &bound)?;
         }
         self.restart(self.validators())?;

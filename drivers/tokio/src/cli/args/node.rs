@@ -22,8 +22,7 @@ pub(crate) struct NodeArgs {
     pub(crate) network_key: Option<PathBuf>,
     /// Vote even though this validator's journal was lost, and too few peers can tell how far it
     /// had voted. It may contradict an earlier vote and be penalized. Use only with three
-    /// validators or fewer, after too many lost journals, after the rollback of a disk, or if
-    /// `status` asks for it
+    /// validators or fewer, after too many lost journals, or if `status` asks for it
     #[arg(long)]
     pub(crate) accept_lost_journal: bool,
 }

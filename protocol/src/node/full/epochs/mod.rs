@@ -86,7 +86,6 @@ impl Node {
             // A circuit can outlast its peer's restart with another release.
             self.forget_capabilities(link);
         }
-        self.consensus.note_supported_rules(self.now, link, version);
         // A circuit's greeting is only a hint, for a validator that has no link.
         let is_best = |peer: &PeerId| self.mesh.peer(link).is_some() || !self.mesh.is_linked(*peer);
         if let Some(peer) = self.peer_at(link).filter(is_best) {

@@ -300,6 +300,25 @@ impl Node {
         self.drain();
     }
 
+    /// Returns when and where to [remind the leader](Self::remind_leader), unless that is done.
+    pub(super) fn reminder(&self) -> Option<(Time, LinkId)> {
+        let view = (self.consensus.epoch(), self.consensus.view());
+        if self.pending.has_reminded(view) { None } else { self.consensus.awaited_proposal() }
+    }
+
+    /// Sends a leader whose proposal is due one transaction to order. A faulty validator may have shown
+    /// it only to the voters, to prolong an honest leader's view. Returns whether that was due.
+    pub(super) fn remind_leader(&mut self) -> bool {
+        let Some((_, link)) = self.reminder().filter(|(at, _)| *at <= self.now) else {
+            return false;
+        };
+        self.pending.note_reminder((self.consensus.epoch(), self.consensus.view()));
+        if let Some(signed) = self.chain.found_content(&self.consensus.tip().hash).cloned() {
+            self.unicast(link, &Packet::Transaction(signed));
+        }
+        true
+    }
+
     /// Reports the transactions that a final block executed, each with any table that it opened,
     /// and those that it invalidated.
     pub(super) fn resolve_transactions(

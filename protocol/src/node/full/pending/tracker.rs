@@ -9,9 +9,10 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::block::View;
 use crate::chain::{Chain, Nonce, Operation, Rejection, Transaction, VerifiedTransaction};
 use crate::event::CommandId;
-use crate::identity::PeerId;
+use crate::identity::{Epoch, PeerId};
 use crate::mesh::{Bucket, Buckets, Rate};
 use crate::node::full::setup::Config;
 use crate::time::Time;
@@ -51,6 +52,8 @@ pub(crate) struct Pending {
     offer_interval: Duration,
     /// When to withdraw the own commands, while none of them is valid.
     withdraw_at: Option<Time>,
+    /// The last view whose leader was reminded of a transaction.
+    reminded_in: Option<(Epoch, View)>,
 }
 
 impl Pending {
@@ -66,7 +69,16 @@ impl Pending {
             offer_at: now,
             offer_interval: OFFER_INTERVAL,
             withdraw_at: None,
+            reminded_in: None,
         }
+    }
+
+    pub(crate) fn has_reminded(&self, view: (Epoch, View)) -> bool {
+        self.reminded_in == Some(view)
+    }
+
+    pub(crate) const fn note_reminder(&mut self, view: (Epoch, View)) {
+        self.reminded_in = Some(view);
     }
 
     /// Returns the nonce for the next transaction of `own`; `None` if it has no account and

@@ -69,7 +69,8 @@ fn a_guest_cannot_make_a_restored_validator_jump_alone() {
     net.run_for(SECOND);
     assert_eq!(jumped(&net), [false; 5], "before the messages");
     for claimed in 0..2 {
-        pose(&mut net, [GUEST, STRANGER, claimed, RESTORED], OPEN_OFFER);
+        let vote = Message::Vote(nullify(&net, claimed, TARGET));
+        pose(&mut net, [GUEST, STRANGER, claimed, RESTORED], vote);
     }
     wait(&mut net);
     net.crash(1);
@@ -81,8 +82,8 @@ fn a_guest_cannot_make_a_restored_validator_jump_alone() {
 fn validators_that_meet_through_another_node_jump_and_play_at_once() {
     const HUB: usize = 4;
     let cases =
-        [(2, JournalState::Known), (2, JournalState::Overridden), (4, JournalState::Overridden)];
-    for (validators, journal_state) in cases {
+        [2, 4].map(|count| [JournalState::Known, JournalState::Overridden].map(|it| (count, it)));
+    for (validators, journal_state) in cases.concat() {
         for is_relay in [true, false] {
             let builder = Network::validators(validators).players(HUB + 1 - validators);
             let mut net = builder.links(|one, other| one.max(other) == HUB).build();
@@ -112,7 +113,11 @@ fn validators_that_meet_through_another_node_jump_and_play_at_once() {
             }
             net.run_for(SECOND);
             let case = (validators, journal_state, is_relay);
-            let limit = if journal_state == JournalState::Known { SECOND } else { 3 * SECOND };
+            let limit = if (validators, journal_state) == (2, JournalState::Known) {
+                SECOND
+            } else {
+                3 * SECOND
+            };
             assert!(pays_within(&mut net, HOST, limit), "{case:?}");
             assert_eq!(jumped(&net)[..validators], vec![true; validators], "{case:?}");
         }
@@ -141,12 +146,13 @@ fn a_full_node_supplies_the_blocks_that_a_jump_has_overtaken() {
     grow(&mut net, 5);
     net.run_for(SECOND);
     let last = final_blocks(&net).pop().unwrap();
-    (0..=HUB).for_each(|index| net.crash(index));
+    (1..=HUB).for_each(|index| net.crash(index));
     (1..3).for_each(|index| start_from(&mut net, index, &backup, JournalState::Overridden));
     wait(&mut net);
     start_from(&mut net, HUB, &backup, JournalState::Known);
+    net.disconnect(HOST);
     net.run_for(SECOND / 10);
-    net.start(HOST);
+    net.link_up(HOST);
     net.wait_until(SECOND, |net| net.node(1).consensus.tip().hash == last.block.hash());
     assert!(jumped(&net)[1] && status(&net, 1).height < last.block.header.height);
     let reason = status(&net, 1).waiting_for;

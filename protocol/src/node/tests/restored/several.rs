@@ -46,7 +46,7 @@ fn restoring_all_validators_does_not_repeat_the_dice() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn old_copies_of_all_validators_do_not_repeat_the_dice() {
-    for validators in [2, 3] {
+    for validators in [2, 3, 4, 7] {
         let mut net = playing(validators);
         let copies = copies(&net, validators);
         let nights = [(); 2].map(|()| {
@@ -118,7 +118,7 @@ fn player_on_the_lost_branch_halts() {
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
-    for (validators, restarted) in [(2, 1), (3, 2), (4, 4)] {
+    for (validators, restarted) in [(2, 1), (3, 2), (4, 1), (7, 2)] {
         let mut net = playing(validators);
         let copies = copies(&net, restarted);
         go_back(&mut net, &copies, JournalState::Known);
@@ -144,9 +144,8 @@ fn old_overrides_and_false_offers_cause_no_view_jump() {
             net.run_for(MINUTE);
         }
     }
-    for message in [OPEN_OFFER, offer(&net, 0, TARGET)] {
-        send_message(&mut net, 0, message);
-    }
+    let message = offer(&net, 0, TARGET);
+    send_message(&mut net, 0, message);
     wait(&mut net);
     assert!((1..4).all(|index| status(&net, index).view < View(1_000)));
 }
@@ -203,17 +202,69 @@ fn a_change_after_a_lost_one_deals_other_secrets() {
 }
 
 #[test]
-fn a_restarted_validator_refuses_rolls_until_another_responds() {
-    let mut net = playing(2);
-    net.crash(HOST);
-    net.start(HOST);
-    assert!(net.node(HOST).consensus.refuses_rolls());
-    net.wait_until(SECOND / 10, |net| !net.node(HOST).consensus.refuses_rolls());
-    (0..2).for_each(|index| net.crash(index));
-    net.start(HOST);
-    for (seconds, refuses) in [(9, true), (1, false)] {
-        net.run_for(seconds * SECOND);
-        net.deliver(HOST, Event::Tick);
-        assert_eq!(net.node(HOST).consensus.refuses_rolls(), refuses);
+fn a_restarted_validator_is_in_doubt_until_others_respond() {
+    for validators in [2, 4] {
+        let mut net = playing(validators);
+        net.crash(HOST);
+        net.start(HOST);
+        assert!(net.node(HOST).consensus.is_in_doubt());
+        net.wait_until(SECOND / 10, |net| !net.node(HOST).consensus.is_in_doubt());
+        (0..validators).for_each(|index| net.crash(index));
+        net.start(HOST);
+        net.run_for(MINUTE);
+        assert!(net.node(HOST).consensus.is_in_doubt(), "{validators}");
     }
+}
+
+#[test]
+fn ordinary_restarts_in_turn_cause_no_jump_beside_a_faulty_offer() {
+    let mut net = seated(4);
+    for index in 0..3 {
+        let message = offer(&net, 3, TARGET);
+        send_message(&mut net, 3, message);
+        net.crash(index);
+        net.start(index);
+        assert!(pays_within(&mut net, index, 2 * SECOND), "{index}");
+    }
+    wait(&mut net);
+    assert_eq!(jumped(&net), [false; 4]);
+}
+
+#[test]
+fn a_validator_that_keeps_raising_its_offer_neither_stalls_a_jump_nor_chooses_its_target() {
+    let mut net = seated(4);
+    let offers: Vec<_> = (0..250).map(|raise| offer(&net, 3, View(TARGET.0 + raise))).collect();
+    (0..4).for_each(|index| net.crash(index));
+    net.start_all(0..3);
+    for (nth, message) in offers.into_iter().enumerate() {
+        send_message(&mut net, nth % 3, message);
+        net.run_for(SECOND / 50);
+    }
+    let views = [0, 1, 2].map(|index| net.node(index).header().view);
+    assert!(views.iter().all(|view| View(START_MS) < *view && *view < TARGET), "{views:?}");
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn two_of_four_old_copies_name_a_step_that_helps() {
+    let mut net = seated(4);
+    let copies = copies(&net, 4);
+    four_rolls(&mut net, HOST);
+    for index in [2, 3] {
+        net.crash(index);
+    }
+    for index in [2, 3] {
+        start_from(&mut net, index, &copies[index], JournalState::Known);
+    }
+    net.run_for(MINUTE);
+    for index in [2, 3] {
+        let advice = status(&net, index).waiting_for;
+        assert!(advice.ends_with("--accept-lost-journal"), "{advice}");
+    }
+    for index in [2, 3] {
+        net.crash(index);
+        net.hosts[index].journal_state = JournalState::Accepted;
+        net.start(index);
+    }
+    assert!(pays_within(&mut net, HOST, MINUTE));
 }

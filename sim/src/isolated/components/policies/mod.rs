@@ -5,7 +5,6 @@ pub(super) mod accusations;
 pub(super) mod changes;
 mod dice;
 pub(super) mod key_wait;
-pub(super) mod older_release;
 pub(super) mod outages;
 mod probe;
 pub(super) mod proposals;

@@ -33,6 +33,7 @@ use super::super::neighbours::Rig;
 use super::super::same;
 use super::super::script::{GREETING, in_epoch};
 use crate::adversary;
+use crate::isolated::conformance::response_to;
 use crate::oracle::{Governance, Local, quorum};
 
 /// The accounts besides those of the first validators.
@@ -75,7 +76,7 @@ pub(super) struct Stage {
     pub(super) votes: Vec<Statement>,
     pub(super) proposed: Vec<Block>,
     /// The node's last request for the views of the others.
-    pub(super) view_request: Option<ViewRequest>,
+    view_request: Option<ViewRequest>,
     /// The key generation records that it has sent to single neighbours.
     pub(super) sent_records: Vec<(LinkId, SignedRecord)>,
     greetings: BTreeMap<usize, u32>,
@@ -133,17 +134,24 @@ impl Stage {
 
     /// Restarts the node, which forgets the requested upgrade and the greetings.
     pub(super) fn restart(&mut self, rng: &mut Rng) -> Result<()> {
-        self.restart_with(JournalState::Known, rng)
-    }
-
-    pub(super) fn restart_with(&mut self, past: JournalState, rng: &mut Rng) -> Result<()> {
+        let past = JournalState::Known;
         let journal = std::mem::take(&mut self.rig.journal);
         (self.rig, self.source) =
             boot(&self.genesis, &self.members[self.own], &self.simulation, journal, past, rng)?;
         self.rig.machine.set_dealer_removal(self.removes_dealers);
         self.requested = None;
         self.greetings.clear();
-        self.wait_until(self.clock)
+        self.wait_until(self.clock)?;
+        // The others vouch for its journal (J1).
+        let Some(request) = self.view_request.take() else { return Ok(()) };
+        let context = self.rig.machine.validators().1;
+        for (index, member) in (0..).map(ValidatorIndex).zip(self.validators()) {
+            if member != self.own {
+                let key = &self.members[member].keypair;
+                self.tell(Message::Answer(response_to(&request, index, key, &context, View(0))))?;
+            }
+        }
+        Ok(())
     }
 
     /// Advances the node's wall clock, unless it is past `time`.
