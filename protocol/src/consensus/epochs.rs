@@ -222,7 +222,7 @@ impl Consensus {
             self.observations = before.observations;
         }
         self.overridden = before.overridden && ended.remembers;
-        self.jump = before.jump.renewed();
+        self.jump = before.jump.renewed(closing.last.view);
         self.distrusts_until = before.distrusts_until;
         // Views continue from the last ordinary block, which undoes a jump among closing blocks.
         if is_jump(closing.last.view, ended.end.block.header.view.max(before.view)) {

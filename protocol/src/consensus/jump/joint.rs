@@ -9,8 +9,8 @@ use core::time::Duration;
 
 use super::Doubt;
 use super::offers::{Budget, LIFETIME, Offers, Received};
-use super::policy::{Offer, Stance, is_settled, reached_by};
-use crate::block::{ValidatorIndex, View};
+use super::policy::{Offer, Stance, is_settled, raise, reached_by};
+use crate::block::{Height, ValidatorIndex, View};
 use crate::consensus::amnesia::Memory;
 use crate::consensus::branches::{MIN_JUMP, is_jump};
 use crate::consensus::{Consensus, Output};
@@ -27,9 +27,6 @@ const REPEAT_DOUBLINGS: u32 = 4;
 const GRACE: Duration = Duration::from_secs(2);
 /// How long a target of a quorum waits for a higher one of f + 1 validators to reach a quorum too.
 const OVERDUE: Duration = Duration::from_secs(2);
-/// How often an offer follows others exactly. Later raises are rounded up, or a faulty validator could
-/// lead the target from one honest offer to the next in steps of a microsecond.
-const EXACT_RAISES: u32 = 4;
 /// How long after its timeout a view is stuck, and for how long a single offer must be repeated, before
 /// a validator joins that offer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -42,8 +39,8 @@ pub(super) struct Joint {
     pub(super) offers: Offers,
     /// This validator's target, and until when it stands by that.
     target: Option<(View, Time)>,
-    /// How often other offers have raised that target.
-    raised: u32,
+    /// How often other offers have raised that target, at this final height.
+    raised: (Height, u32),
     /// The target from its own clock. Lower offers may be replayed, so only a jump this far ends its
     /// doubt.
     drawn: Option<View>,
@@ -59,6 +56,8 @@ pub(super) struct Joint {
     raises: Budget,
     /// The last view in which it may have cast a lost vote, according to the responses.
     pub(super) last_used: View,
+    /// The highest view of those that have vouched for it.
+    vouched: Option<View>,
     jumped_at: Time,
     /// When it first had a neighbour.
     linked_at: Option<Time>,
@@ -80,6 +79,12 @@ pub(crate) enum JumpWait {
 }
 
 impl Joint {
+    /// Whether those who have vouched for this validator may have missed the end of an epoch whose
+    /// `last` block has this view, and so everything after it.
+    pub(super) fn was_vouched_for_at(&self, last: View) -> bool {
+        self.vouched.is_some_and(|highest| last <= highest.next())
+    }
+
     /// Brings the next repetition forward, for a new neighbour or offer.
     pub(super) fn hurry(&mut self, now: Time) {
         self.repeat_at = self.repeat_at.min(now + REPEAT);
@@ -127,8 +132,8 @@ impl Consensus {
     /// Offers a jump, makes it, or finds that none is needed.
     pub(super) fn drive_joint_jump(&mut self) {
         let now = self.now;
-        self.jump.joint.offers.expire(now);
         self.try_to_end_doubt();
+        self.expire_offers();
         // Drivers report the wall clock before the first link.
         let is_ready = self.sync.links().next().is_some() && now >= self.clock_ready_at();
         if self.signer.is_none() || !is_ready || !self.knows_its_votes() {
@@ -154,16 +159,19 @@ impl Consensus {
     fn choose_offer(&mut self, offers: &[Offer]) -> Option<View> {
         let (stance, faults) = (self.stance(), self.validators.faults());
         let mut offer = stance.offer(offers, faults)?;
-        let joint = &mut self.jump.joint;
-        if stance.target.is_none_or(|target| target <= stance.view) {
-            joint.raised = 0;
-        } else if stance.target < Some(offer) && faults > 0 {
-            joint.raised = joint.raised.saturating_add(1);
-            if joint.raised > EXACT_RAISES {
-                offer = View(offer.0.next_multiple_of(MIN_JUMP));
-            }
+        let is_raised = stance.target < Some(offer);
+        if is_raised && faults > 0 {
+            let (height, (since, count)) = (self.finalized().height, self.jump.joint.raised);
+            let nth = if since == height { count.saturating_add(1) } else { 1 };
+            self.jump.joint.raised = (height, nth);
+            let highest = reached_by(1, Some(offer), offers).unwrap_or(offer);
+            offer = raise(offer, self.highest_view(), nth, || highest.min(self.draw_target()));
         }
-        joint.target = Some((offer, self.now + COMMITMENT));
+        // Its own offer and f faulty ones must not keep each other alive.
+        let is_supported = reached_by(faults + 1, None, offers) >= Some(offer);
+        if stance.is_seeking || is_raised || is_supported || faults == 0 {
+            self.jump.joint.target = Some((offer, self.now + COMMITMENT));
+        }
         Some(offer)
     }
 
@@ -335,6 +343,7 @@ impl Consensus {
         if self.is_in_grace() {
             self.jump.joint.target = None;
         }
+        self.jump.joint.vouched = Some(highest);
         match self.jump.doubt.take() {
             // A lost vote may be for the view after the highest reported one.
             Some(Doubt::Loss) if faults > 0 => self.jump.joint.last_used = highest.next(),

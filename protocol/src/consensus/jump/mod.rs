@@ -140,8 +140,11 @@ impl Jump {
         self.fetched_at = now;
     }
 
-    /// Resets the state for a new epoch, whose validators have not jumped with this one.
-    pub(super) fn renewed(self) -> Self {
+    /// Resets the state for the epoch after a `last` block. Its validators have not jumped with this one.
+    pub(super) fn renewed(mut self, last: View) -> Self {
+        if self.joint.was_vouched_for_at(last) {
+            self.require(Doubt::Restart);
+        }
         Self { made_at: None, joint: Joint::default(), ..self }
     }
 
@@ -199,7 +202,8 @@ impl Consensus {
     pub(super) fn note_own_vote(&mut self) {
         let is_allowed = !self.awaits_jump() || self.has(Flaw::NullifyAfterFinalize);
         assert!(is_allowed, "J1 forbids a vote before the jump");
-        if !self.is_in_doubt() {
+        // One that is still recovering keeps its doubt for later.
+        if !self.is_in_doubt() && self.knows_its_votes() {
             self.jump.doubt = None;
         }
     }

@@ -3,6 +3,7 @@
 
 use alloc::collections::BTreeMap;
 use core::cmp::Ordering;
+use core::mem;
 use core::time::Duration;
 
 use super::policy::Offer;
@@ -83,7 +84,7 @@ impl Received {
 pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
 
 impl Offers {
-    pub(super) fn expire(&mut self, now: Time) {
+    fn expire(&mut self, now: Time) {
         if !self.0.is_empty() {
             self.0.retain(|_, received| received.is_valid(now));
         }
@@ -118,6 +119,27 @@ impl Consensus {
             && (self.view.0..=highest).contains(&target.0)
     }
 
+    /// Whether an offer that names this final view can be current. Anybody can replay one from another
+    /// time or branch, but a validator that may have lost blocks cannot tell.
+    fn is_recent(&self, finalized: View) -> bool {
+        finalized.0.abs_diff(self.tree.root().view.0) <= VIEW_WINDOW
+            || self.is_restored()
+            || self.is_in_doubt() && self.validators.faults() == 0
+    }
+
+    /// Drops the offers that are not repeated, or have turned out to be old. Those of its own last jump
+    /// may still lead to a higher one.
+    pub(super) fn expire_offers(&mut self) {
+        let mut offers = mem::take(&mut self.jump.joint.offers);
+        offers.expire(self.now);
+        if self.jump.made_at.is_none_or(|at| self.now >= at + LIFETIME) {
+            offers
+                .0
+                .retain(|_, received| received.finalized.is_none_or(|view| self.is_recent(view)));
+        }
+        self.jump.joint.offers = offers;
+    }
+
     /// Handles a verified offer.
     pub(in crate::consensus) fn on_offer(
         &mut self,
@@ -125,10 +147,7 @@ impl Consensus {
         finalized: View,
         target: View,
     ) {
-        // Anybody can replay an offer from another time or branch. A validator that may have lost
-        // blocks cannot tell which views are recent.
-        let is_recent = finalized.0.abs_diff(self.tree.root().view.0) <= VIEW_WINDOW;
-        if !self.is_possible_target(author, target) || !(is_recent || self.is_in_doubt()) {
+        if !self.is_possible_target(author, target) || !self.is_recent(finalized) {
             return;
         }
         let now = self.now;

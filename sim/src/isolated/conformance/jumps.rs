@@ -199,6 +199,19 @@ pub(super) fn restarted(rng: &mut Rng) -> Outcome {
     require(outputs.notarizes(), "it does not vote at once after f + 1 responses")
 }
 
+/// Those who vouch for a validator at the end of an epoch may have missed the whole next one.
+pub(super) fn vouched_at_an_end(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 5, 7], rng)?;
+    it.grow(1)?;
+    restart(&mut it, JournalState::Known, 0)?;
+    let blocks = pick(&[0, 3], rng);
+    it.grow(blocks)?;
+    it.vouches = false;
+    epochs::close(&mut it, rng)?;
+    let votes = !it.wait(LONGEST_VIEW)?.cast().is_empty();
+    expect("it votes in the next epoch without a response", votes, blocks > 0)
+}
+
 /// A validator joins a single offer that lasts, once its view is stuck, and only up to its own clock.
 pub(super) fn stuck(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 7], rng)?;

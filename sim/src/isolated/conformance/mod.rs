@@ -33,7 +33,7 @@ type Outcome<T = ()> = Result<T, String>;
 type Test = fn(&mut Rng) -> Outcome;
 
 /// Each test with its name, and the number of runs of which one includes it.
-const TESTS: [(&str, u64, Test); 33] = [
+const TESTS: [(&str, u64, Test); 34] = [
     ("voting", 1, voting::in_first_epoch),
     ("voting in a later epoch", 2, voting::in_later_epoch),
     ("amnesia recovery", 1, amnesia::recovery),
@@ -42,6 +42,7 @@ const TESTS: [(&str, u64, Test); 33] = [
     ("jumps with the operator's consent", 2, jumps::consent),
     ("jumps of a restored validator", 1, jumps::restored),
     ("jumps of a restarted validator", 1, jumps::restarted),
+    ("doubt at an epoch's end", 2, jumps::vouched_at_an_end),
     ("jumps of a stuck validator", 2, jumps::stuck),
     ("jumps from an accepted copy", 2, jumps::accepted_copy),
     ("jumps of two or three validators", 2, jumps::few),

@@ -245,6 +245,44 @@ fn a_validator_that_keeps_raising_its_offer_neither_stalls_a_jump_nor_chooses_it
 }
 
 #[test]
+fn offers_that_climb_towards_an_honest_one_do_not_stop_finality() {
+    let mut net = seated(4);
+    let honest = offer(&net, 0, View(net.unix_ms() * 1_000));
+    let (author, context) = voter(&net, 3);
+    net.crash(3);
+    send_message(&mut net, 0, honest);
+    let to = net.address(1);
+    let id = net.submit(HOST, Operation::Transfer { to, amount: Chips(1) }).unwrap();
+    let mut target = View(0);
+    for nth in 0..1_000 {
+        let node = net.node(nth % 3);
+        target = target.max(View(node.consensus.view().0 + 2));
+        let keypair = &net.hosts[3].keypair;
+        let offer = ViewResponse::offer(author, keypair, &context, node.header().view, target);
+        (0..2).for_each(|index| send_message(&mut net, index, Message::Testimony(offer)));
+        net.run_for(SECOND / 500);
+    }
+    assert!(net.done(HOST, id).is_some());
+}
+
+#[test]
+fn replayed_offers_do_not_make_a_restarted_validator_jump_alone() {
+    let mut net = seated(4);
+    let recorded = [0, 1].map(|index| offer(&net, index, TARGET));
+    grow(&mut net, 70);
+    net.crash(2);
+    net.start(2);
+    net.wait_until(SECOND, |net| net.node(2).consensus.claims().next().is_some());
+    assert!(net.node(2).consensus.is_in_doubt());
+    for message in recorded {
+        let (now, link) = (net.now, net.hosts[2].links[&3]);
+        net.node_mut(2).consensus.handle(now, crate::consensus::Input::Received { link, message });
+    }
+    wait(&mut net);
+    assert_eq!(jumped(&net), [false; 4]);
+}
+
+#[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn two_of_four_old_copies_name_a_step_that_helps() {
     let mut net = seated(4);
