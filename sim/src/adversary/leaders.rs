@@ -6,7 +6,7 @@ use bitcraps_protocol::simulation::Packet;
 
 use super::forge::{self, Forger};
 use super::strategies::{rule, strategy};
-use super::timing::{ADJACENT_OVERDUE, ADJACENT_PUNCTUAL};
+use super::timing::{ADJACENT_OVERDUE, ADJACENT_PUNCTUAL, EARLY_VOTER};
 use super::{Act, Audience, Hostile, How, Mutation, On, Strategy};
 
 const ADJACENT: &str = "adjacent-leaders";
@@ -43,7 +43,7 @@ pub(crate) const AGAINST_PROBATION: &[Strategy] = &[
 
 /// Whether the world makes consecutive leaders hostile for a strategy.
 pub(crate) fn needs_adjacent_leaders(strategy: &str) -> bool {
-    [ADJACENT, ADJACENT_PUNCTUAL, ADJACENT_OVERDUE].contains(&strategy)
+    [ADJACENT, ADJACENT_PUNCTUAL, ADJACENT_OVERDUE, EARLY_VOTER].contains(&strategy)
 }
 
 /// The place of a vote's view in the order of leaders.

@@ -89,7 +89,9 @@ pub use scheme::Scheme;
 use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, all_strategies, named, playable};
 use timing::Held;
-pub(crate) use timing::{AGAINST_TIMEOUT, Goal, STARVING, follows_timeout, is_starving};
+pub(crate) use timing::{
+    AGAINST_TIMEOUT, EARLY_VOTER, Goal, STARVING, follows_timeout, is_starving,
+};
 pub use twins::{Round, Scenario, bare_twins, scenarios};
 use urgency::Urgency;
 

@@ -5,15 +5,17 @@
 use std::mem;
 use std::time::Duration;
 
-use bitcraps_protocol::block::View;
-use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::chain::{Operation, Transaction};
 use bitcraps_protocol::consensus::{Message, Statement, Vote};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
+use bitcraps_protocol::identity::Address;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
+use bytes::Bytes;
 
 use super::strategies::{rule, strategy};
 use super::{Act, Audience, Hostile, How, On, Rule, Strategy, forge};
@@ -21,11 +23,13 @@ use super::{Act, Audience, Hostile, How, On, Rule, Strategy, forge};
 const PUNCTUAL: &str = "punctual-leader";
 const OVERDUE: &str = "overdue-leader";
 const HIDING: &str = "hide-transaction";
+const BLOCKING: &str = "block-reminder";
 const DELAYING: &str = "delay-next-leader";
 const STALLING: &str = "stall-next-voter";
 pub(crate) const STARVING: &str = "starve-finality";
 pub(super) const ADJACENT_PUNCTUAL: &str = "adjacent-punctual";
 pub(super) const ADJACENT_OVERDUE: &str = "adjacent-overdue";
+pub(crate) const EARLY_VOTER: &str = "early-voter";
 
 /// The longest view timeout, after which a message is sent in any case.
 const MAX_HOLD_MS: u32 = 30_000;
@@ -45,6 +49,12 @@ const PUNCTUAL_RULES: &[Rule] = &[
 const OVERDUE_RULES: &[Rule] =
     &[rule(On::Proposal, 1_000, HOLD), rule(On::Nullify, 1_000, Act::Drop)];
 
+const HIDING_RULES: &[Rule] = &[
+    rule(On::Transaction, 1_000, HOLD),
+    rule(On::Proposal, 1_000, HOLD),
+    rule(On::Nullify, 1_000, Act::Drop),
+];
+
 /// They are not in [`STRATEGIES`](super::STRATEGIES), which is stable, and from which seeds draw.
 pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
     strategy(
@@ -63,11 +73,13 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
         44,
         HIDING,
         "shows its transactions to the leader only just before the voters time out",
-        How::Rules(&[
-            rule(On::Transaction, 1_000, HOLD),
-            rule(On::Proposal, 1_000, HOLD),
-            rule(On::Nullify, 1_000, Act::Drop),
-        ]),
+        How::Rules(HIDING_RULES),
+    ),
+    strategy(
+        44,
+        BLOCKING,
+        "hides its transactions, and makes the leader refuse the voters' reminders",
+        How::Rules(HIDING_RULES),
     ),
     strategy(
         44,
@@ -80,6 +92,17 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
         ADJACENT_OVERDUE,
         "is an overdue leader right after the other hostile validators",
         How::Rules(OVERDUE_RULES),
+    ),
+    strategy(
+        44,
+        EARLY_VOTER,
+        "is an adjacent leader whose proposal starts the timer of one voter long before the others",
+        How::Rules(&[
+            rule(On::Proposal, 1_000, HOLD),
+            // They would start the other voters' timers.
+            rule(On::Transaction, 1_000, Act::Drop),
+            rule(On::Nullify, 1_000, Act::Drop),
+        ]),
     ),
     strategy(
         44,
@@ -122,6 +145,9 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
 /// The rotations in which `starve-finality` lets the validators measure fast links.
 const MEASURED_ROTATIONS: u64 = 4;
 
+/// A view whose leader is honest if the hostile ones are adjacent, since they end each rotation.
+const EARLY_VOTERS_VIEW: View = View(2);
+
 /// The transactions that a validator keeps pending: one in the tip, and one for this view.
 const MAX_PENDING: usize = 2;
 
@@ -140,6 +166,8 @@ pub(crate) enum Goal {
     NextNotarization,
     /// The proposal is notarized without one voter, which the next view's quorum needs.
     NotarizationWithoutVoter,
+    /// The proposal is notarized once the view is overdue for the one voter that already has it.
+    OverdueForVoter,
 }
 
 /// A message that waits for the end of its view.
@@ -187,7 +215,12 @@ impl Hostile {
 
     /// Holds back its proposal or its transaction.
     pub(super) fn hold(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
-        let Some(vote) = forge::vote_of(packet) else { return self.hide(now, outgoing) };
+        let Some(vote) = forge::vote_of(packet) else {
+            return match self.following {
+                BLOCKING => self.hide_behind_rivals(now, outgoing, packet),
+                _ => self.hide(now, outgoing),
+            };
+        };
         let goal = match self.following {
             STARVING if is_starving(self.node()) => return self.give_up(now, packet),
             STARVING => return self.inner[0].release(now, outgoing),
@@ -195,6 +228,10 @@ impl Hostile {
             STALLING => {
                 self.announce_to_victim(now, vote);
                 Goal::NotarizationWithoutVoter
+            }
+            EARLY_VOTER => {
+                self.send_to_leader(now, EARLY_VOTERS_VIEW, &outgoing.message);
+                Goal::OverdueForVoter
             }
             name if is_overdue(name) => Goal::Arrival,
             _ => Goal::Notarization,
@@ -221,11 +258,14 @@ impl Hostile {
     /// Makes one voter request the held block in vain, so that its retries have backed off by the
     /// time that it needs the block.
     fn announce_to_victim(&mut self, now: Time, vote: Vote) {
-        let validators = &self.forger.validators;
-        let victim = validators.peer(validators.leader(victims_view(vote.view())));
         let message = self.forger.encode(Packet::Consensus(Message::Vote(vote)));
+        self.send_to_leader(now, victims_view(vote.view()), &message);
+    }
+
+    fn send_to_leader(&mut self, now: Time, view: View, message: &Bytes) {
+        let leader = self.forger.validators.peer(self.forger.validators.leader(view));
         for (link, peer) in self.links.clone() {
-            if Some(peer) == victim {
+            if Some(peer) == leader {
                 self.whisper(now, link, message.clone());
             }
         }
@@ -240,6 +280,34 @@ impl Hostile {
             self.followed("hid a transaction from the leader");
             self.replace_held(now, view, Goal::Inclusion, rest);
         }
+    }
+
+    /// Holds back a no-op, and sends two rivals with its nonce: a payment to the voters, and an
+    /// unpayable no-op to the leader. The payment expires sooner, so only the held no-op can replace
+    /// the leader's.
+    fn hide_behind_rivals(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
+        let Packet::Transaction(signed) = packet else { return };
+        let Ok(no_op) = signed.read() else { return };
+        let view = self.node().current_view();
+        // Its node also offers the transactions of others again.
+        let is_demand = no_op.does_nothing() && no_op.sender == self.node().address();
+        if !is_demand || self.held.as_ref().is_some_and(|held| held.view == view) {
+            return;
+        }
+        let Some(payee) = self.links.values().next().copied() else { return };
+        let rival = |to: Address, amount: Chips, expires: Height| {
+            let operation = Operation::Transfer { to, amount };
+            let rival = Transaction { operation, expires, ..no_op.clone() };
+            let rival = rival.sign(&self.forger.keypair, self.forger.context.network);
+            self.forger.encode(Packet::Transaction(rival.signed().clone()))
+        };
+        let payee = Address { peer: payee, ..no_op.sender };
+        let payment = rival(payee, Chips(1), Height(no_op.expires.0 - 1));
+        let unpayable = rival(no_op.sender, Chips(u64::MAX), no_op.expires);
+        self.send_to_leader(now, view, &unpayable);
+        self.send_to_voters(now, view, &Outgoing { to: outgoing.to, message: payment });
+        self.followed("hid a transaction from the leader");
+        self.replace_held(now, view, Goal::Inclusion, outgoing);
     }
 
     /// Sends a message to all but the leader of a view. Returns the leader's copy, if it is linked.
@@ -277,7 +345,11 @@ impl Hostile {
             Goal::NotarizationWithoutVoter => {
                 self.send_to_voters(now, victims_view(held.view), &held.outgoing);
             }
-            Goal::Arrival | Goal::Notarization | Goal::Inclusion | Goal::NextNotarization => {
+            Goal::Arrival
+            | Goal::Notarization
+            | Goal::Inclusion
+            | Goal::NextNotarization
+            | Goal::OverdueForVoter => {
                 self.inner[0].release(now, held.outgoing);
             }
         }
@@ -305,7 +377,7 @@ impl Hostile {
 
     /// Whether it shows transactions only to voters.
     fn hides_transactions(&self) -> bool {
-        self.rules.iter().any(|(strategy, _)| *strategy == HIDING)
+        self.rules.iter().any(|(strategy, _)| [HIDING, BLOCKING].contains(strategy))
     }
 
     /// Starts the honest validators' timers with a transaction: in each view if it hides them from
@@ -322,6 +394,11 @@ impl Hostile {
             return;
         }
         let node = &mut self.inner[0];
+        // The leader has something to order. A further rival would be left over for the next one.
+        let is_busy = node.view_deadline() <= now + node.view_timeout();
+        if is_busy && self.rules.iter().any(|(strategy, _)| *strategy == BLOCKING) {
+            return;
+        }
         self.demand.retain(|id| node.is_waiting(id));
         if self.demand.len() < MAX_PENDING {
             let transfer = Operation::Transfer { to: node.address(), amount: Chips(1) };

@@ -64,6 +64,7 @@ impl World {
             Goal::Arrival
             | Goal::Notarization
             | Goal::NotarizationWithoutVoter
+            | Goal::OverdueForVoter
             | Goal::Inclusion => self.view_deadlines(view, None),
             // The quorum can spare one vote, and a delayed leader has the shortest timeout.
             Goal::PartialNotarization => self.view_deadlines(view, self.next_sound_leader(view)),
@@ -84,8 +85,24 @@ impl World {
                 (deadlines.first()?, message + vote)
             }
             Goal::Inclusion | Goal::NextNotarization => (deadlines.first()?, message + 2 * vote),
+            Goal::OverdueForVoter => (deadlines.get(1)?, message + vote),
         };
-        Some(Time::from_micros(deadline.as_micros().saturating_sub(lead_us + MARGIN_US)))
+        let latest = Time::from_micros(deadline.as_micros().saturating_sub(lead_us + MARGIN_US));
+        if goal == Goal::OverdueForVoter {
+            return Some(self.first_overdue(view)?.min(latest));
+        }
+        Some(latest)
+    }
+
+    /// Returns when a view has first lasted one and a half timeouts for a sound validator.
+    fn first_overdue(&self, view: View) -> Option<Time> {
+        let sound = self.checks.validating().iter().filter(|index| self.is_sound(**index));
+        let overdue_at = |index: &usize| {
+            let node = self.node(*index).filter(|node| node.current_view() == view)?;
+            let local = node.view_deadline() + node.view_timeout() / 2;
+            Some(self.places[*index].clock.simulated(local))
+        };
+        sound.filter_map(overdue_at).min()
     }
 
     /// Returns when each sound validator that has reached a view gives it up.

@@ -11,7 +11,8 @@ use super::outages::ADAPTING_ROUNDS;
 use super::play::Seat;
 use super::{Calm, Outcome, full_nodes};
 use crate::adversary::{
-    AGAINST_PROBATION, AGAINST_TIMEOUT, FRAMING, STARVING, Strategy, needs_adjacent_leaders,
+    AGAINST_PROBATION, AGAINST_TIMEOUT, EARLY_VOTER, FRAMING, STARVING, Strategy,
+    needs_adjacent_leaders,
 };
 use crate::checks::Check;
 use crate::process::Process;
@@ -52,7 +53,8 @@ impl Calm<'_> {
         self.rounds(seat, ADAPTING_ROUNDS)?;
         // The others differ only in the leaders' places, which this script sets anyway. One needs
         // slower links than a calm run has.
-        let distinct = AGAINST_TIMEOUT.iter().filter(|each| !needs_adjacent_leaders(each.name));
+        let is_distinct = |name| name == EARLY_VOTER || !needs_adjacent_leaders(name);
+        let distinct = AGAINST_TIMEOUT.iter().filter(|each| is_distinct(each.name));
         let strategies: Vec<_> = distinct.filter(|each| each.name != STARVING).collect();
         let strategy = strategies[self.rng.below(strategies.len() as u64) as usize];
         self.set_strategy(Some(strategy));
