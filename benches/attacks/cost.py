@@ -32,6 +32,8 @@ NETWORKS = {
     "misplaced-body": CHANGES,
     "early-deal": CHANGES,
     "hide-transaction": "--every 2s",
+    "block-reminder": "--every 2s",
+    "early-voter": "--every 2s",
 }
 
 

@@ -307,7 +307,7 @@ impl Chain {
     }
 
     /// Charges for the empty blocks that a transaction may have caused before it became invalid.
-    fn bill_abandoned(&mut self, payer: Option<PeerId>) {
+    pub(super) fn bill_abandoned(&mut self, payer: Option<PeerId>) {
         let Some(payer) = payer else { return };
         let ((tip, slot), usage) = (self.finalized(), Usage { payer, bytes: 0, payment: None });
         let bill = self.budget(&tip, slot.time).into_bill(&[usage], CHARGED_EMPTY_BLOCKS);

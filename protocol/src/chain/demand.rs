@@ -10,7 +10,7 @@ use super::blocks::Outlook;
 use super::execute::Execution;
 use super::mempool::{Readiness, SENDER_WEIGHT};
 use super::outages::Outages;
-use super::{Chain, Nonce, Rejection, SignedTransaction, TableId};
+use super::{Chain, Nonce, Rejection, SignedTransaction, TableId, VerifiedTransaction};
 use crate::block::{BlockHash, Height};
 use crate::craps;
 use crate::identity::PeerId;
@@ -50,6 +50,8 @@ pub(super) struct Search {
     answer: Option<(BlockTime, bool)>,
     /// The latest transaction that was found to be content.
     content: Option<(PeerId, Nonce)>,
+    /// Whether a voter waits for a transaction that this leader could not admit.
+    is_reminded: bool,
     /// The start and end of the period without content.
     idle: Option<(BlockTime, BlockTime)>,
     /// The heavy weight that was tried recently, and when.
@@ -112,6 +114,26 @@ impl Chain {
     pub(crate) fn found_content(&self, parent: &BlockHash) -> Option<&SignedTransaction> {
         let (peer, nonce) = self.search.content.filter(|_| self.search.parent == *parent)?;
         Some(self.mempool.at(&peer, nonce)?.signed())
+    }
+
+    /// Notes a transaction that a voter has sent this leader, and that the mempool has refused. If it
+    /// can run the voter's timer, a block on `parent` is due, for which its sender pays.
+    pub(crate) fn note_refused_reminder(
+        &mut self,
+        parent: &BlockHash,
+        transaction: &VerifiedTransaction,
+    ) {
+        let (sender, time) = (transaction.transaction().sender.peer, self.clock);
+        let is_idle =
+            self.search.parent == *parent && matches!(self.search.answer, Some((_, false)));
+        if is_idle
+            && self.budget(parent, time).affords(&sender, 0)
+            && self.trial(parent, time, transaction).err().is_none_or(|why| why.is_early())
+        {
+            self.bill_abandoned(Some(sender));
+            self.search.is_reminded = true;
+            self.search.invalidate();
+        }
     }
 
     /// When the result of [`has_content`](Self::has_content) may next change through time alone.
@@ -210,7 +232,7 @@ impl Chain {
     fn find_content(&mut self, parent: &BlockHash, time: BlockTime, outlook: Outlook) -> bool {
         let closes = (self.must_close(parent) || self.tries_upgrade(parent, time))
             && self.closing_on(parent).is_some();
-        if closes || self.must_open(parent) {
+        if closes || self.must_open(parent) || self.search.is_reminded {
             return true;
         }
         if self.search.tables_at.is_some_and(|at| at <= time) {

@@ -55,17 +55,20 @@ struct Backoff {
     leaders: BTreeSet<ValidatorIndex>,
     /// The views that have no final block, except skipped ones.
     unfinalized: u32,
-    /// The views that have ended well after their timeout.
+    /// The views that were nullified well after their timeout.
     overdue: u32,
     /// The number of views whose finalization is normally still on its way.
     in_flight: u32,
 }
 
 impl Backoff {
-    /// Any f + 1 views include an honest leader's. One overdue view says as much about the links.
+    /// Any f + 1 views include an honest leader's. Overdue views are quicker to show slow links, but a
+    /// faulty leader can fake one by starting this validator's timer early.
     fn doublings(&self, faults: usize) -> u32 {
+        let faults = faults as u32;
         let failed = self.unfinalized.saturating_sub(self.in_flight);
-        (failed / (faults as u32 + 1)).max(self.overdue)
+        let doubtful = self.overdue.min(faults).saturating_sub(TRUSTED_OVERDUE_VIEWS);
+        (failed / (faults + 1)).max(self.overdue - doubtful)
     }
 
     fn end(&mut self, unfinalized: u32) {
@@ -156,7 +159,8 @@ impl Pacemaker {
         // An overdue proposal restarts the timer, but does not undo the wait for it.
         if now < start.min(self.idle_until(brisk)) + self.timeout() / 2 {
             Ending::Skipped
-        } else if now < start + self.overdue_after() {
+        } else if now < start + self.timeout() * 3 / 2 {
+            // Otherwise the nullify votes took half of Δ, and so would each hop of a notarization.
             Ending::TimedOut
         } else {
             Ending::Overdue
@@ -168,8 +172,6 @@ impl Pacemaker {
     pub(super) fn enter(&mut self, now: Time, leader: ValidatorIndex, ending: Ending, lags: bool) {
         let length = self.busy_since.map(|since| now.since(since));
         let is_late = length.is_some_and(|length| length > self.timeout());
-        let is_overdue = ending == Ending::Overdue
-            || ending == Ending::Notarized && length >= Some(self.overdue_after());
         if let (Some(length), Ending::Notarized) = (length, ending) {
             // A late view may span an outage, so only a lower bound of its length is known (Karn's
             // algorithm). Without even that, quick views in between could undo every doubling.
@@ -186,7 +188,7 @@ impl Pacemaker {
         let Backoff { unfinalized, overdue, .. } = &mut self.backoff;
         let is_exempt = ending == Ending::Skipped || is_in_time && lags;
         *unfinalized = unfinalized.saturating_add((!is_exempt).into());
-        *overdue = overdue.saturating_add(is_overdue.into());
+        *overdue = overdue.saturating_add((ending == Ending::Overdue).into());
         self.doublings = self.backoff.doublings(self.rotation.faults);
         self.busy_since = None;
         self.rearm(now);
@@ -251,12 +253,6 @@ impl Pacemaker {
     pub(super) fn timeout(&self) -> Duration {
         let factor = 2_u32.saturating_pow(self.doublings);
         self.base_timeout().saturating_mul(factor).min(self.config.timeout_max)
-    }
-
-    /// The length from which a view is overdue. If its nullify votes took half of Δ, so would each
-    /// of the two hops of a notarization.
-    fn overdue_after(&self) -> Duration {
-        self.timeout() * 3 / 2
     }
 
     /// When a voter starts to suspect that the leader lacks what it wants to see ordered.
@@ -347,6 +343,9 @@ const REPEAT_EACH: Duration = Duration::from_millis(100);
 
 /// Δ as a multiple of the typical length of a view.
 const TIMEOUT_PER_TYPICAL_VIEW: u32 = 4;
+
+/// How many of the first f overdue views double the timeout.
+const TRUSTED_OVERDUE_VIEWS: u32 = 2;
 
 /// The longest wait for a proposal before a voter sends the leader a transaction. The wait is part of
 /// the view's length, and so must not keep growing with Δ.

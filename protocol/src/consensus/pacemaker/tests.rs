@@ -67,9 +67,9 @@ fn timeouts_after<const N: usize>(percentages: [u32; N]) -> [u64; N] {
 }
 
 #[test]
-fn only_a_view_that_ends_well_after_its_timeout_doubles_it_at_once() {
+fn only_a_view_that_is_nullified_well_after_its_timeout_doubles_it_at_once() {
     assert_eq!(timeouts_after([0, 49, 50, 149, 149, 149, 149]), [1, 1, 1, 1, 1, 1, 2]);
-    assert_eq!(timeouts_after([150; 3]), [2, 4, 8]);
+    assert_eq!(timeouts_after([150; 5]), [2, 4, 4, 8, 16], "three of ten leaders may be faulty");
 }
 
 /// The longest timeout in milliseconds, from the third of twenty rotations on. The views of slow
@@ -89,7 +89,7 @@ fn longest_timeout(count: usize, is_slow: impl Fn(usize) -> bool, overdue_ms: u6
 fn only_more_than_f_slow_leaders_keep_raising_the_timeout() {
     for count in [4, 7, 10, 31, 100] {
         let faults = (count - 1) / 3;
-        for (overdue_ms, expected) in [(0, 400), (1, 400), (199, 400)] {
+        for (overdue_ms, expected) in [(0, 400), (1, 400), (9_000, 400)] {
             let spread = longest_timeout(count, |leader| leader % 3 == 1, overdue_ms);
             let adjacent = longest_timeout(count, |leader| leader < faults, overdue_ms);
             assert_eq!([spread, adjacent], [expected; 2], "{count}, {overdue_ms} ms");
@@ -115,16 +115,16 @@ fn an_overdue_proposal_does_not_hide_a_timeout() {
 }
 
 #[test]
-fn a_view_that_spans_an_outage_only_doubles_the_timeout() {
+fn a_view_that_spans_an_outage_does_not_raise_the_timeout() {
     let mut pacemaker = among(4);
     let first = pacemaker.timeout();
     pacemaker.busy(Time::ZERO);
     pacemaker.enter(Time::ZERO + Duration::from_secs(120), FIRST, Ending::Notarized, false);
-    assert_eq!((pacemaker.base_timeout(), pacemaker.timeout()), (first, first * 2));
+    assert_eq!((pacemaker.base_timeout(), pacemaker.timeout()), (first, first));
 }
 
 #[test]
-fn the_timeout_outgrows_slow_views_within_three_views() {
+fn the_timeout_outgrows_slow_views_within_a_rotation() {
     let length = Duration::from_secs(6);
     let late_views = |count: usize| {
         let (mut pacemaker, mut now) = (among(count), Time::ZERO);
@@ -135,7 +135,7 @@ fn the_timeout_outgrows_slow_views_within_three_views() {
         });
         late.last()
     };
-    assert_eq!([1, 4, 10, 31].map(late_views), [0, 1, 2, 2].map(Some));
+    assert_eq!([1, 4, 10, 31].map(late_views), [1, 2, 7, 20].map(Some));
 }
 
 #[test]

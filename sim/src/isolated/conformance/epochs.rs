@@ -94,7 +94,7 @@ fn closing_block(it: &mut Harness, closing: &Closing) -> Outcome<Block> {
 
 /// Checks that the validator has begun the epoch that `closing` names. Returns its end.
 fn enter(it: &mut Harness, closing: &Closing) -> Outcome<Decided> {
-    it.peers.enter(closing);
+    it.enter(closing)?;
     check_start(it)?;
     let end = it.journal.iter().rev().find_map(|entry| match entry {
         Entry::Ended(ended) if ended.end.as_end().as_ref() == Some(closing) => Some(&ended.end),
@@ -165,7 +165,7 @@ pub(super) fn snapshot(rng: &mut Rng) -> Outcome {
         let (tip, closing) = (last.block.as_parent(), it.peers.closing(last.block.as_parent()));
         let block = it.peers.block_with(tip.view.next(), tip, closing.to_body());
         it.node.skip_to_end(it.peers.decided(block));
-        it.peers.enter(&closing);
+        it.enter(&closing)?;
         last = chain(&mut it);
     }
     let Decided { block, notarization, .. } = last;

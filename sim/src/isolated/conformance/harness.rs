@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use bitcraps_protocol::block::{Commitments, Height, ValidatorIndex, View};
+use bitcraps_protocol::block::{Closing, Commitments, Height, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
     Block, Config, Consensus, Decided, Entry, Input, JournalState, Message, Output, Request,
-    Statement, Status, ValidatorSet, Vote,
+    Statement, Status, ValidatorSet, ViewRequest, Vote,
 };
 use bitcraps_protocol::event::{LinkId, Position};
 use bitcraps_protocol::identity::{Keypair, PeerId};
@@ -50,6 +50,8 @@ pub(super) struct Harness {
     pub(super) vouches: bool,
     /// The lowest height that its journal can load.
     pub(super) oldest: Height,
+    /// Its latest request for views, until the others have vouched.
+    view_request: Option<ViewRequest>,
     founders: Peers,
     signatures: Signatures,
     pub(super) config: Config,
@@ -82,6 +84,7 @@ impl Harness {
             serves_blocks: true,
             vouches: true,
             oldest: Height(0),
+            view_request: None,
             founders: peers.clone(),
             peers,
             signatures,
@@ -308,6 +311,27 @@ impl Harness {
         !height.0.is_multiple_of(self.checkpoint_every) || self.checkpoints.iter().any(is_at_height)
     }
 
+    /// Follows the validator into the next epoch.
+    pub(super) fn enter(&mut self, closing: &Closing) -> Outcome {
+        self.peers.enter(closing);
+        self.vouch();
+        self.drain().map(drop)
+    }
+
+    /// Lets all others respond to the request of a validator that only doubts its journal.
+    fn vouch(&mut self) {
+        let is_due = self.vouches
+            && self.node.abstains().is_none()
+            && self.node.epoch() == self.peers.context.epoch;
+        let Some(request) = self.view_request.take_if(|_| is_due) else { return };
+        for voter in self.peers.voters.clone() {
+            let (key, view) = (self.peers.key(voter), self.node.view());
+            let response = response_to(&request, voter, key, &self.peers.context, view);
+            let message = Message::Answer(response);
+            self.node.handle(self.now, Input::Received { link: self.links[0], message });
+        }
+    }
+
     /// Takes all outputs, and responds to those that a node handles itself.
     fn drain(&mut self) -> Outcome<Outputs> {
         let (mut outputs, first) = (Vec::new(), self.journal.len());
@@ -346,15 +370,9 @@ impl Harness {
             Output::Load(height) => {
                 Input::Loaded { height: *height, decided: self.load(*height).cloned() }
             }
-            Output::Broadcast { message: Message::Inquiry(request), .. }
-                if self.vouches && self.node.abstains().is_none() =>
-            {
-                for voter in self.peers.voters.clone() {
-                    let (key, view) = (self.peers.key(voter), self.node.view());
-                    let response = response_to(request, voter, key, &self.peers.context, view);
-                    let message = Message::Answer(response);
-                    self.node.handle(self.now, Input::Received { link: self.links[0], message });
-                }
+            Output::Broadcast { message: Message::Inquiry(request), .. } => {
+                self.view_request = Some(*request);
+                self.vouch();
                 return Ok(());
             }
             Output::Halt(reason) => return Err(format!("it halts: {reason}")),

@@ -26,7 +26,7 @@ pub(super) struct Timers {
     validators: usize,
     gathers: bool,
     /// The leaders with a final block since the timeout was last reset, the views without one, and
-    /// those that have lasted 1.5 timeouts.
+    /// those that were nullified after 1.5 timeouts.
     leaders: BTreeSet<ValidatorIndex>,
     unfinalized: u32,
     overdue: u32,
@@ -68,8 +68,7 @@ impl Timers {
         lags: bool,
     ) {
         let is_skipped = !is_notarized && !self.is_half_over(now);
-        let is_measured = self.started.is_some() || !is_notarized;
-        let is_overdue = is_measured && now >= self.view_end() + self.timeout() / 2;
+        let is_overdue = !is_notarized && now >= self.view_end() + self.timeout() / 2;
         let length = self.started.take().map(|started| now.since(started));
         // Karn's algorithm.
         let is_late = length > Some(self.timeout());
@@ -82,7 +81,9 @@ impl Timers {
         self.unfinalized += u32::from(!is_skipped && (is_late || !is_notarized || !lags));
         self.overdue += u32::from(is_overdue);
         let failed = self.unfinalized.saturating_sub(if self.gathers { 3 } else { 1 });
-        self.doublings = self.overdue.max(failed / (self.faults() as u32 + 1));
+        let faults = self.faults() as u32;
+        let overdue = (1..=self.overdue).filter(|nth| *nth <= 2 || *nth > faults).count() as u32;
+        self.doublings = overdue.max(failed / (faults + 1));
     }
 
     /// Records a final block, after whose view so many others have ended.

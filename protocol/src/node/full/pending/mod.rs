@@ -200,7 +200,14 @@ impl Node {
         }
         let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
         let rival = self.chain.rival_of(&transaction);
-        match self.chain.submit_relayed(transaction) {
+        let is_reminder =
+            self.gossip.is_none() && self.consensus.is_leader() && self.mesh.is_validator(link);
+        let reminder = is_reminder.then(|| transaction.clone());
+        let admitted = self.chain.submit_relayed(transaction);
+        if let (Some(reminder), Err(_)) = (reminder, &admitted) {
+            self.chain.note_refused_reminder(&self.consensus.tip().hash, &reminder);
+        }
+        match admitted {
             Ok(displaced) => {
                 self.on_displaced(id, rival, displaced);
                 self.relay_transaction(link, sender, &signed);
