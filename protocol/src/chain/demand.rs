@@ -116,8 +116,8 @@ impl Chain {
         Some(self.mempool.at(&peer, nonce)?.signed())
     }
 
-    /// Notes a transaction that a voter has sent this leader, and that the mempool has refused. If it
-    /// can run the voter's timer, a block on `parent` is due, for which its sender pays.
+    /// Notes a transaction that a voter has sent this leader, and that the mempool has refused. If
+    /// it can run the voter's timer, a block on `parent` is due, for which its sender pays.
     pub(crate) fn note_refused_reminder(
         &mut self,
         parent: &BlockHash,

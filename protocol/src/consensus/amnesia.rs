@@ -127,7 +127,8 @@ impl Consensus {
             matches!(journal_state, JournalState::Known | JournalState::Accepted);
         if matches!(journal_state, JournalState::Overridden | JournalState::Accepted) {
             self.jump.consent(self.now);
-            // J1: a journal that looks complete may be an old copy, and a recovery may lack a quorum.
+            // J1: a journal that looks complete may be an old copy, and a recovery may lack a
+            // quorum.
             if self.signer.is_some() && self.validators.faults() > 0 && self.jump.is_restart() {
                 return self.override_loss();
             }

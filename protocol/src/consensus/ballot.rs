@@ -15,8 +15,8 @@ use crate::wire::limits::VIEW_WINDOW;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ballot {
     cast: Cast,
-    /// The views that this process has left by a later view's certificate and has not finalized since,
-    /// each with the block that it has notarized there.
+    /// The views that this process has left by a later view's certificate and has not finalized
+    /// since, each with the block that it has notarized there.
     overtaken: BTreeMap<View, Option<BlockHash>>,
     hooks: Hooks,
 }

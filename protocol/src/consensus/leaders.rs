@@ -1,8 +1,8 @@
 //! One record per validator of the epoch: when it has voted, and how its turns as leader have gone.
 //!
-//! An absent leader's view is skipped without a timeout (`docs/timeouts.md`, L1), and so is that of one
-//! on [probation](super::probation). Rolls wait for an attestation by how long its validator has been
-//! absent (`docs/epochs.md`, F6).
+//! An absent leader's view is skipped without a timeout (`docs/timeouts.md`, L1), and so is that of
+//! one on [probation](super::probation). Rolls wait for an attestation by how long its validator
+//! has been absent (`docs/epochs.md`, F6).
 
 use alloc::collections::BTreeMap;
 use alloc::vec;

@@ -62,8 +62,8 @@ impl Consensus {
         (u128::from(lead_ms) > self.pacemaker.base_timeout().as_millis()).then_some(lead_ms)
     }
 
-    /// While this voter has something to order and lacks the proposal: when that is due, and the route
-    /// to the leader. A radio link cannot spare the time for a reminder.
+    /// While this voter has something to order and lacks the proposal: when that is due, and the
+    /// route to the leader. A radio link cannot spare the time for a reminder.
     pub(crate) fn awaited_proposal(&self) -> Option<(Time, LinkId)> {
         let is_waiting = self.demand.content
             && self.signer.is_some()

@@ -62,8 +62,8 @@ struct Backoff {
 }
 
 impl Backoff {
-    /// Any f + 1 views include an honest leader's. Overdue views are quicker to show slow links, but a
-    /// faulty leader can fake one by starting this validator's timer early.
+    /// Any f + 1 views include an honest leader's. Overdue views are quicker to show slow links,
+    /// but a faulty leader can fake one by starting this validator's timer early.
     fn doublings(&self, faults: usize) -> u32 {
         let faults = faults as u32;
         let failed = self.unfinalized.saturating_sub(self.in_flight);
@@ -347,8 +347,8 @@ const TIMEOUT_PER_TYPICAL_VIEW: u32 = 4;
 /// How many of the first f overdue views double the timeout.
 const TRUSTED_OVERDUE_VIEWS: u32 = 2;
 
-/// The longest wait for a proposal before a voter sends the leader a transaction. The wait is part of
-/// the view's length, and so must not keep growing with Δ.
+/// The longest wait for a proposal before a voter sends the leader a transaction. The wait is part
+/// of the view's length, and so must not keep growing with Δ.
 const MAX_PROPOSAL_WAIT: Duration = Duration::from_millis(150);
 
 #[cfg(test)]

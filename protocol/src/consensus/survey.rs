@@ -1,8 +1,9 @@
 //! A validator's request for the views of the others (`docs/going-back.md`, "The survey").
 //!
 //! A response *vouches* once this validator has itself reached the reported view. Views are only
-//! entered by certificate, so nobody can make it wait for a view that never comes, and a response needs
-//! no proof. [Amnesia recovery](super::amnesia) takes 2f of them, and a [doubt](super::jump) f + 1.
+//! entered by certificate, so nobody can make it wait for a view that never comes, and a response
+//! needs no proof. [Amnesia recovery](super::amnesia) takes 2f of them, and a [doubt](super::jump)
+//! f + 1.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;

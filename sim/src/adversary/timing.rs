@@ -283,8 +283,8 @@ impl Hostile {
     }
 
     /// Holds back a no-op, and sends two rivals with its nonce: a payment to the voters, and an
-    /// unpayable no-op to the leader. The payment expires sooner, so only the held no-op can replace
-    /// the leader's.
+    /// unpayable no-op to the leader. The payment expires sooner, so only the held no-op can
+    /// replace the leader's.
     fn hide_behind_rivals(&mut self, now: Time, outgoing: Outgoing, packet: &Packet) {
         let Packet::Transaction(signed) = packet else { return };
         let Ok(no_op) = signed.read() else { return };

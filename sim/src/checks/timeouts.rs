@@ -18,7 +18,8 @@ const VIEWS: usize = 64;
 /// A view that lasts this long was not skipped, unless links are slow.
 const WAIT: Duration = Duration::from_millis(200);
 
-/// L2 forgets a timeout after 60 s of block time, which may lag by the idle interval and a failed view.
+/// L2 forgets a timeout after 60 s of block time, which may lag by the idle interval and a failed
+/// view.
 const MEMORY: Duration = Duration::from_secs(90);
 
 /// The start of recent views.

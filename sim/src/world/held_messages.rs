@@ -20,8 +20,8 @@ const MARGIN_US: u64 = 200;
 pub(super) const MAX_STARVATION: Duration = Duration::from_millis(400);
 
 impl World {
-    /// Holds a frame to a sound leader that has proposed until just after its timeout, if that is soon.
-    /// The leader then casts no finalize vote.
+    /// Holds a frame to a sound leader that has proposed until just after its timeout, if that is
+    /// soon. The leader then casts no finalize vote.
     pub(super) fn starve_leader(&mut self, edge: usize) {
         if !self.network.faulty || !self.run_config.starves_finality() {
             return;

@@ -1,5 +1,6 @@
-//! Bounds the view timeout while hostile validators are the only fault (`sim/docs/waits.md`, "The view
-//! timeout"): from above by the links and disks, and from below by the blocks that are not final.
+//! Bounds the view timeout while hostile validators are the only fault (`sim/docs/waits.md`, "The
+//! view timeout"): from above by the links and disks, and from below by the blocks that are not
+//! final.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,8 +20,8 @@ const TIMEOUT_PER_VIEW: u32 = 4;
 /// The hops of an honest leader's view: it may enter the view a hop late, proposes, and gets votes.
 const VIEW_HOPS: u32 = 3;
 
-/// Covers the difference between two wall clocks at a table's deadline, the repair of lost gossip, or
-/// a voter's wait before it reminds the leader of a transaction.
+/// Covers the difference between two wall clocks at a table's deadline, the repair of lost gossip,
+/// or a voter's wait before it reminds the leader of a transaction.
 const USUAL_LAG: Duration = Duration::from_millis(200);
 
 /// The notarized views whose finalization may still be on its way, through two aggregators.

@@ -18,17 +18,18 @@ use crate::hooks::LaterFlaw;
 use crate::link::LinkId;
 use crate::time::Time;
 
-/// How long a validator stands by an offer that it no longer repeats, or by its operator's consent.
+/// How long a validator stands by its last offer, or by its operator's consent.
 pub(super) const COMMITMENT: Duration = LIFETIME.saturating_mul(2);
 /// The first interval between the repetitions of an offer, and how often it is doubled.
 const REPEAT: Duration = Duration::from_millis(250);
 const REPEAT_DOUBLINGS: u32 = 4;
-/// How long a validator in doubt gives its peers to connect, and to vouch for it or send more blocks.
+/// How long a validator in doubt gives its peers to connect, and to vouch for it or send more
+/// blocks.
 const GRACE: Duration = Duration::from_secs(2);
 /// How long a target of a quorum waits for a higher one of f + 1 validators to reach a quorum too.
 const OVERDUE: Duration = Duration::from_secs(2);
-/// How long after its timeout a view is stuck, and for how long a single offer must be repeated, before
-/// a validator joins that offer.
+/// How long after its timeout a view is stuck, and for how long a single offer must be repeated,
+/// before a validator joins that offer.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The age at which the status asks the operator for help.
 const ADVICE_AFTER: Duration = Duration::from_secs(10);
@@ -41,8 +42,8 @@ pub(super) struct Joint {
     target: Option<(View, Time)>,
     /// How often other offers have raised that target, at this final height.
     raised: (Height, u32),
-    /// The target from its own clock. Lower offers may be replayed, so only a jump this far ends its
-    /// doubt.
+    /// The target from its own clock. Lower offers may be replayed, so only a jump this far ends
+    /// its doubt.
     drawn: Option<View>,
     /// When it may next raise its target for a single validator.
     joins_at: Time,
@@ -111,14 +112,14 @@ impl Consensus {
         self.jump.doubt >= Some(Doubt::Copy) && self.is_in_doubt()
     }
 
-    /// J1: whether it is in doubt, and casts no vote but the jump. Where faults are tolerated, a vote
-    /// that contradicts a lost one would get it marked.
+    /// J1: whether it is in doubt, and casts no vote but the jump. Where faults are tolerated, a
+    /// vote that contradicts a lost one would get it marked.
     pub(in crate::consensus) fn waits_in_doubt(&self) -> bool {
         self.is_in_doubt() && (self.validators.faults() > 0 || self.is_restored())
     }
 
-    /// Whether it waits in doubt before any jump, and no validator has claimed to remember. The blocks of a
-    /// certificate may then be lost for good.
+    /// Whether it waits in doubt before any jump, and no validator has claimed to remember. The
+    /// blocks of a certificate may then be lost for good.
     pub(in crate::consensus) fn takes_only_final_blocks(&self) -> bool {
         self.waits_in_doubt() && !self.has_response() && self.jump.made_at.is_none()
     }
@@ -149,7 +150,9 @@ impl Consensus {
             return self.announce(self.is_jumping().then_some(self.view));
         };
         self.announce(Some(offer));
-        if let Some(target) = self.agreed_target(offer, &offers).filter(|_| self.is_ready_to_jump())
+        if let Some(target) = self.agreed_target(offer, &offers)
+            && self.ballot.may_nullify(target, self.highest_view())
+            && self.is_ready_to_jump()
         {
             self.jump_with_others(target);
         }
@@ -202,8 +205,8 @@ impl Consensus {
         }
     }
 
-    /// J5: the highest offer that its author keeps repeating while this validator is stuck. The quorum
-    /// may need that author, which may have jumped alone.
+    /// J5: the highest offer that its author keeps repeating while this validator is stuck. The
+    /// quorum may need that author, which may have jumped alone.
     fn lasting_offer(&self) -> Option<View> {
         let lasting = self.jump.joint.offers.all().filter(|received| received.age() >= PATIENCE);
         let highest = lasting.map(|received| received.offer.target).max();
@@ -228,7 +231,8 @@ impl Consensus {
         self.jump.joint.agreed_at = None;
         self.jump_to(target);
         if stays_in_doubt {
-            // At most f honest validators have offered more than the target. The others vouch for them.
+            // At most f honest validators have offered more than the target. The others vouch for
+            // them.
             self.jump.require(Doubt::Restart);
         }
         // The jump votes that arrived earlier can be counted only now, in their view.

@@ -15,9 +15,9 @@
 //! | Resuming | `is_between_branches` | the jump's certificate | any vote, but it filters messages (J6) |
 //! | Voting | | f + 1 that vouch; a final block, or 30 s | any vote |
 //!
-//! A sole validator jumps when its wait is over, and others once a quorum offers (J3). A doubt outlasts
-//! a jump below the validator's own target, and a restart can add one to Jumping. An epoch's end that
-//! undoes a jump leads back to Restarted or Restored.
+//! A sole validator jumps when its wait is over, and others once a quorum offers (J3). A doubt
+//! outlasts a jump below the validator's own target, and a restart can add one to Jumping. An
+//! epoch's end that undoes a jump leads back to Restarted or Restored.
 //!
 //! # Invariants
 //!
@@ -78,7 +78,8 @@ pub(super) enum Doubt {
     Restart,
     /// It is one of four or more, and has seen a vote of its own that its journal lacks.
     Copy,
-    /// It is the only validator and has fetched a lost block, or its operator has overridden a loss.
+    /// It is the only validator and has fetched a lost block, or its operator has overridden a
+    /// loss.
     Loss,
 }
 
@@ -140,7 +141,8 @@ impl Jump {
         self.fetched_at = now;
     }
 
-    /// Resets the state for the epoch after a `last` block. Its validators have not jumped with this one.
+    /// Resets the state for the epoch after a `last` block. Its validators have not jumped with
+    /// this one.
     pub(super) fn renewed(mut self, last: View) -> Self {
         if self.joint.was_vouched_for_at(last) {
             self.require(Doubt::Restart);

@@ -119,16 +119,16 @@ impl Consensus {
             && (self.view.0..=highest).contains(&target.0)
     }
 
-    /// Whether an offer that names this final view can be current. Anybody can replay one from another
-    /// time or branch, but a validator that may have lost blocks cannot tell.
+    /// Whether an offer that names this final view can be current. Anybody can replay one from
+    /// another time or branch, but a validator that may have lost blocks cannot tell.
     fn is_recent(&self, finalized: View) -> bool {
         finalized.0.abs_diff(self.tree.root().view.0) <= VIEW_WINDOW
             || self.is_restored()
             || self.is_in_doubt() && self.validators.faults() == 0
     }
 
-    /// Drops the offers that are not repeated, or have turned out to be old. Those of its own last jump
-    /// may still lead to a higher one.
+    /// Drops the offers that are not repeated, or have turned out to be old. Those of its own last
+    /// jump may still lead to a higher one.
     pub(super) fn expire_offers(&mut self) {
         let mut offers = mem::take(&mut self.jump.joint.offers);
         offers.expire(self.now);
@@ -186,8 +186,8 @@ impl Consensus {
         }
         let now = self.now;
         let known = self.jump.joint.offers.get(vote.voter).filter(|known| known.is_valid(now));
-        // Any other vote may be replayed from a lost branch. One below the offer is kept all the same,
-        // since a validator may jump to less than it offers.
+        // Any other vote may be replayed from a lost branch. One below the offer is kept all the
+        // same, since a validator may jump to less than it offers.
         let is_current = known.is_some_and(|known| known.offer.target == view)
             || is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
         let kept = known.and_then(|known| known.vote);

@@ -2,9 +2,9 @@
 //! functions exhaustively.
 //!
 //! A jump vote cannot be taken back, so validators first agree on its view with offers, as in
-//! Bracha's broadcast: more than f offers make a validator offer as much, and a quorum makes it jump.
-//! If one honest validator jumps, more than f honest ones have offered, and so all will. No offer of a
-//! single validator is followed, or a faulty one could keep raising the target.
+//! Bracha's broadcast: more than f offers make a validator offer as much, and a quorum makes it
+//! jump. If one honest validator jumps, more than f honest ones have offered, and so all will. No
+//! offer of a single validator is followed, or a faulty one could keep raising the target.
 
 use alloc::vec::Vec;
 
@@ -51,9 +51,9 @@ impl Stance {
     }
 }
 
-/// J2: what a validator with this `tip` offers when others raise its offer to `target` for the `nth`
-/// time. Faulty validators could otherwise climb towards an honest offer in tiny steps, and cancel a
-/// view with each. `ceiling` returns the highest offer, but at most the validator's clock.
+/// J2: what a validator with this `tip` offers when others raise its offer to `target` for the
+/// `nth` time. Faulty validators could otherwise climb towards an honest offer in tiny steps, and
+/// cancel a view with each. `ceiling` returns the highest offer, but at most the validator's clock.
 pub(super) fn raise(target: View, tip: View, nth: u32, ceiling: impl FnOnce() -> View) -> View {
     if nth < EXACT_RAISES {
         let least = View((tip.0 + MIN_JUMP).next_multiple_of(MIN_JUMP));
@@ -65,16 +65,17 @@ pub(super) fn raise(target: View, tip: View, nth: u32, ceiling: impl FnOnce() ->
     View(target.0.max(tip.0 + MIN_JUMP).next_multiple_of(step))
 }
 
-/// The highest target that the offers of `count` validators have reached, including this one's `own`.
+/// The highest target that the offers of `count` validators have reached, including this one's
+/// `own`.
 pub(super) fn reached_by(count: usize, own: Option<View>, offers: &[Offer]) -> Option<View> {
     let mut targets: Vec<View> = offers.iter().map(|offer| offer.target).chain(own).collect();
     targets.sort_unstable();
     targets.into_iter().nth_back(count - 1)
 }
 
-/// J3: whether a validator jumps to the target that a quorum has `agreed` on. A higher one that more
-/// than f have `supported` is likely to replace that. But f of them may have told nobody else, so
-/// the wait for it can be overdue.
+/// J3: whether a validator jumps to the target that a quorum has `agreed` on. A higher one that
+/// more than f have `supported` is likely to replace that. But f of them may have told nobody else,
+/// so the wait for it can be overdue.
 pub(super) fn is_settled(agreed: View, supported: Option<View>, is_overdue: bool) -> bool {
     is_overdue || Some(agreed) == supported
 }

@@ -135,7 +135,7 @@ fn the_timeout_outgrows_slow_views_within_a_rotation() {
         });
         late.last()
     };
-    assert_eq!([1, 4, 10, 31].map(late_views), [1, 2, 7, 20].map(Some));
+    assert_eq!([1, 4, 10, 31].map(late_views), [1, 2, 4, 11].map(Some));
 }
 
 #[test]

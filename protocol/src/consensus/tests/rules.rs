@@ -90,6 +90,8 @@ fn barred_validator_recovers_on_notarization_above_the_bar() {
     let mut node = machine(4, me, Time::ZERO);
     node.restore(Entry::Barred { maximum: View(1) }).unwrap();
     node.resume(Time::ZERO, 1, JournalState::Lost);
+    // As in the process that has received the responses.
+    node.jump.end_doubt();
     node.handle(Time::ZERO, Input::LinkUp { link: LINK, peer: key(9).peer() });
     drain(&mut node);
     let first = first_proposal().block;

@@ -168,8 +168,8 @@ pub(super) fn accepted_copy(rng: &mut Rng) -> Outcome {
     require(it.node.abstains().is_some(), "it ignores another process with its key")
 }
 
-/// One of four or more validators doubts every restart. A jump below the target of its own clock may
-/// come from replayed offers, so it votes only once others vouch for it.
+/// One of four or more validators doubts every restart. A jump below the target of its own clock
+/// may come from replayed offers, so it votes only once others vouch for it.
 pub(super) fn restarted(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5, 7], rng)?;
     it.grow(1 + rng.below(2))?;
@@ -212,7 +212,8 @@ pub(super) fn vouched_at_an_end(rng: &mut Rng) -> Outcome {
     expect("it votes in the next epoch without a response", votes, blocks > 0)
 }
 
-/// A validator joins a single offer that lasts, once its view is stuck, and only up to its own clock.
+/// A validator joins a single offer that lasts, once its view is stuck, and only up to its own
+/// clock.
 pub(super) fn stuck(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 7], rng)?;
     restart(&mut it, JournalState::Known, 1)?;

@@ -58,8 +58,8 @@ impl Timers {
         now + self.timeout() / 2 >= self.view_end().min(self.idle_end() + self.timeout())
     }
 
-    /// Ends a view. A validator `lags` while it lacks the notarized block, or holds a finalization above
-    /// its final block.
+    /// Ends a view. A validator `lags` while it lacks the notarized block, or holds a finalization
+    /// above its final block.
     pub(super) fn end_view(
         &mut self,
         now: Time,

@@ -252,7 +252,8 @@ impl Rollback<'_> {
     }
 
     /// Follows the advice of several validators: resets one that has halted, and overrides the lost
-    /// journal of one that does not vote, if the rest are no quorum. A sole validator must need neither.
+    /// journal of one that does not vote, if the rest are no quorum. A sole validator must need
+    /// neither.
     fn advise_validators(&mut self) -> Result<(), Violation> {
         let validators = self.validators();
         for node in validators.iter().copied().filter(|_| validators.len() > 1) {

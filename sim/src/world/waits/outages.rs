@@ -78,8 +78,8 @@ impl Calm<'_> {
     pub(super) fn restarts(&mut self, seats: &[Seat]) -> Outcome {
         for seat in seats {
             self.restart(self.validators())?;
-            // Four or more wait for somebody to vouch for them, and then jump. Those who have offered
-            // more than the target may have to ask again.
+            // Four or more wait for somebody to vouch for them, and then jump. Those who have
+            // offered more than the target may have to ask again.
             let jumps = u32::from(self.tolerated() > 0);
             let bound = self.restart_bound(seat.player).times(jumps, DOUBT).times(jumps, SURVEY);
             self.round("wait for a roll after a restart", *seat, &bound)?;

@@ -313,8 +313,9 @@ impl Node {
         if self.pending.has_reminded(view) { None } else { self.consensus.awaited_proposal() }
     }
 
-    /// Sends a leader whose proposal is due one transaction to order. A faulty validator may have shown
-    /// it only to the voters, to prolong an honest leader's view. Returns whether that was due.
+    /// Sends a leader whose proposal is due one transaction to order. A faulty validator may have
+    /// shown it only to the voters, to prolong an honest leader's view. Returns whether that was
+    /// due.
     pub(super) fn remind_leader(&mut self) -> bool {
         let Some((_, link)) = self.reminder().filter(|(at, _)| *at <= self.now) else {
             return false;
