@@ -2,7 +2,7 @@
 //!
 //! A component's check is in its child module `self_check`. It holds between calls, once the
 //! outputs of inner components are handled, and changes nothing. Its limits are copies from the
-//! documentation, so that it notices a changed constant. `fuzz/README.md` lists the rules.
+//! documentation, so that it notices a changed constant. `fuzz/README.md` says when they run.
 
 use alloc::string::String;
 use alloc::vec::Vec;
