@@ -4,11 +4,12 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::Offence;
 use super::body::BODY_RECORDS;
 use super::execute::Execution;
 use super::memo::Memo;
+use super::rules::Features;
 use super::state::{StateEntry, StateKey};
-use super::{Offence, rules};
 use crate::beacon::generation::{Advance, Generation, InclusionError, Statement, VerifiedRecord};
 use crate::block::ValidatorIndex;
 use crate::hooks::{Flaw, LaterFlaw};
@@ -92,7 +93,7 @@ impl Execution<'_> {
         };
         let mut generation = before.clone();
         if let Some(reconfiguration) = self.writes.reconfiguration()
-            && reconfiguration.rules >= rules::TIMED_STAGES
+            && Features::of(reconfiguration.rules).stage_timers
         {
             let parent = self.below.entry(&state_key).and_then(StateEntry::generation);
             let records = |run: &Generation| run.deals.len() + run.attested.len();

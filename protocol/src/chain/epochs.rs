@@ -15,6 +15,7 @@ use super::execute::{Execution, Slot};
 use super::overlay::{Overlay, Writes};
 use super::policy::BlockFault;
 use super::reconfiguration::Reconfiguration;
+use super::rules::Features;
 use super::state::{Meta, StateEntry, StateKey};
 use super::{BlockError, Chain, ValidatorCard, merkle, rules};
 use crate::beacon::DiceKey;
@@ -46,7 +47,7 @@ pub(super) struct Last {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FirstChange {
     /// The newest rules that the operator has requested.
-    requested: u32,
+    requested: Option<u32>,
     /// The newest rules that no validator is known to lack.
     supported: u32,
     /// The lowest value that `supported` has had.
@@ -57,8 +58,7 @@ pub(super) struct FirstChange {
 
 impl Default for FirstChange {
     fn default() -> Self {
-        let requested = rules::FIRST;
-        Self { requested, supported: rules::NEWEST, lowest: rules::NEWEST, tried: None }
+        Self { requested: None, supported: rules::NEWEST, lowest: rules::NEWEST, tried: None }
     }
 }
 
@@ -70,26 +70,24 @@ impl Chain {
 
     /// Like [`want_upgrade`](Self::want_upgrade), to no rules later than `version`.
     pub const fn want_upgrade_to(&mut self, version: u32) {
-        (self.first_change.requested, self.first_change.tried) = (version, None);
+        (self.first_change.requested, self.first_change.tried) = (Some(version), None);
         self.search.invalidate();
     }
 
     /// Proposes and votes for only these rules while the network has no blocks (G1, G2).
     pub fn want_start_with(&mut self, version: u32) {
-        // Later rules generate their dice key, which more validators cannot do.
-        let newest = if self.terms.founders.len() > MEMBERS { rules::FIRST } else { rules::NEWEST };
-        self.first_rules = version.min(newest);
+        self.first_rules = Some(version.min(rules::newest_for(self.terms.founders.len())));
         self.search.invalidate();
     }
 
-    pub(crate) const fn first_rules(&self) -> u32 {
-        self.first_rules
+    pub(crate) fn first_rules(&self) -> u32 {
+        rules::or_first(self.first_rules)
     }
 
     /// Whether the policy for the first rules applies to blocks on `parent`.
     fn is_founding(&self, parent: &BlockHash) -> bool {
         *parent == self.terms.network
-            && self.first_rules > rules::FIRST
+            && Features::of(self.first_rules()).reconfiguration
             && !self.terms.hooks.has_later(LaterFlaw::FirstRulesUnguarded)
     }
 
@@ -98,7 +96,7 @@ impl Chain {
         if block.header.epoch != Epoch(0) || block.header.parent.hash != self.terms.network {
             return None;
         }
-        Some(block.closing().map_or(rules::FIRST, |closing| closing.rules))
+        Some(rules::or_first(block.closing().map(|closing| closing.rules)))
     }
 
     /// Limits the upgrade from rules 1 to the rules that the other validators support.
@@ -116,23 +114,24 @@ impl Chain {
     /// The newest rules to which this node would upgrade from rules 1 on `parent`.
     pub(crate) fn wanted_rules(&self, parent: &BlockHash) -> u32 {
         if self.is_founding(parent) {
-            return self.first_rules;
+            return self.first_rules();
         }
         let FirstChange { requested, supported, .. } = self.first_change;
         // Otherwise the faulty dealer could veto the redraw with its greeting.
         if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
-            return requested;
+            return rules::or_first(requested);
         }
         // For `LaterFlaw::FirstRulesUnguarded`.
         let is_new = *parent == self.terms.network;
-        requested.max(if is_new { self.first_rules } else { rules::FIRST }).min(supported)
+        rules::or_first(if is_new { requested.max(self.first_rules) } else { requested })
+            .min(supported)
     }
 
     /// Whether this node, as leader at `time`, proposes the upgrade from rules 1. An attempt with
     /// too little support costs a view, which matters only once there is play (G1).
     pub(super) fn tries_upgrade(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let may_try = |at: BlockTime| time >= at.plus_millis(UPGRADE_PAUSE_MS);
-        self.wanted_rules(parent) > rules::FIRST
+        Features::of(self.wanted_rules(parent)).reconfiguration
             && self.state().reconfiguration().is_none()
             && (self.is_founding(parent) || self.first_change.tried.is_none_or(may_try))
             && !self.is_upgrade_blocked(parent)
@@ -177,7 +176,7 @@ impl Chain {
     /// each of them may become an end, and all ends of an epoch must agree.
     fn closing_with(&self, parent: &BlockHash, preferred: u32) -> Option<Closing> {
         let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
-        let last = last_of(parent, info, preferred.clamp(rules::RECONFIGURATION, rules::NEWEST));
+        let last = last_of(parent, info, rules::after_first(preferred.min(rules::NEWEST)));
         let meta = overlay.meta();
         let (rules, cards) = match overlay.reconfiguration() {
             // The next epoch would have too many validators to generate its dice key.
@@ -233,8 +232,8 @@ impl Chain {
         if self.is_founding(&block.header.parent.hash)
             && let Some(version) = self.first_rules_of(block)
         {
-            let oldest = if self.has_policies { self.first_rules } else { rules::FIRST };
-            let is_wanted = (oldest..=self.first_rules).contains(&version);
+            let wanted = self.first_rules();
+            let is_wanted = if self.has_policies { version == wanted } else { version <= wanted };
             return (!is_wanted).then_some(BlockFault::UnwantedRules);
         }
         if block.is_closing() {
@@ -263,10 +262,9 @@ impl Chain {
         if !self.is_closing_on(&parent, &closing) {
             return Err(BlockError::NotOver);
         }
-        // Before rules 3, E11 is only voting policy.
         let is_misplaced = header.epoch.0.checked_add(1) != Some(closing.epoch.0)
             && !self.terms.hooks.has(Flaw::ClosingRepeated);
-        if is_misplaced && closing.rules >= rules::HOSTED {
+        if is_misplaced && Features::of(closing.rules).strict_closing {
             return Err(BlockError::WrongNetwork);
         }
         if parent == header.parent.hash {

@@ -14,6 +14,7 @@ use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
 use super::policy::Policy;
 use super::reconfiguration::Revival;
+use super::rules::Features;
 use super::state::{
     Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PendingRoll, StateEntry, StateKey, TableEntry,
 };
@@ -21,7 +22,7 @@ use super::tables::{Cause, TableEffect};
 use super::work::Work;
 use super::{
     BlockError, Nonce, Operation, Rejection, TableAction, TableId, Transaction, TransactionId,
-    ValidatorCard, VerifiedTransaction, rules,
+    ValidatorCard, VerifiedTransaction,
 };
 use crate::beacon::generation::InclusionError;
 use crate::beacon::{CoinProof, DiceKey};
@@ -489,15 +490,14 @@ impl<'a> Execution<'a> {
         sender: PeerId,
         name: &Text<{ limits::NAME_BYTES }>,
     ) -> Result<(), Rejection> {
-        let is_hosted =
-            self.writes.reconfiguration().ok_or(Rejection::OldRules)?.rules >= rules::HOSTED;
-        if is_hosted && name.is_empty() {
+        let rules = self.writes.reconfiguration().ok_or(Rejection::OldRules)?.rules;
+        let is_free = Features::of(rules).free_names;
+        if is_free && name.is_empty() {
             self.writes.remove(StateKey::Name(sender));
             return Ok(());
         }
         let since = self.slot.time;
-        // Only rules 2 limit how often a name changes.
-        if !is_hosted && let Some(before) = self.writes.name(&sender) {
+        if !is_free && let Some(before) = self.writes.name(&sender) {
             let until = before.since.plus_millis(NAME_MS);
             if since < until {
                 return Err(Rejection::NameKept { until });

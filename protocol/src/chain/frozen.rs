@@ -6,11 +6,12 @@
 
 use alloc::vec::Vec;
 
+use super::TableId;
 use super::execute::{Execution, player};
 use super::overlay::Overlay;
 use super::reconfiguration::Reconfiguration;
+use super::rules::Features;
 use super::state::{Meta, PENDING_ROLLS, PendingRoll, State};
-use super::{TableId, rules};
 use crate::beacon::generation::Generation;
 use crate::block::View;
 use crate::hooks::{Hooks, Limit, LimitGroup};
@@ -123,7 +124,7 @@ impl Overlay<'_> {
     /// `next_rules` follows. Any other pending roll keeps the epoch from ending.
     pub(super) fn carries_over(&self, roll: &PendingRoll, view: View, next_rules: u32) -> bool {
         let is_frozen = self.freezes_at(roll).is_some_and(|from| view >= from);
-        next_rules >= rules::REDRAW && (is_frozen || roll.epoch < self.meta().epoch)
+        Features::of(next_rules).redraws && (is_frozen || roll.epoch < self.meta().epoch)
     }
 
     /// Whether a stranded roll keeps the epoch from ending, in the sense of
@@ -152,15 +153,14 @@ impl Overlay<'_> {
 impl Reconfiguration {
     /// F2: whether the next change may cause a redraw, so that it needs a quorum in spite of V3.
     pub(super) fn guards_redraw(&self, generation: Option<&Generation>) -> bool {
-        self.rules >= rules::REDRAW && generation.is_some_and(Generation::has_stranded_rolls)
+        Features::of(self.rules).redraws && generation.is_some_and(Generation::has_stranded_rolls)
     }
 }
 
 impl Execution<'_> {
     /// Whether another roll may be pending (F5).
     pub(super) fn has_room_for_roll(&self) -> bool {
-        let has_redraws =
-            self.writes.reconfiguration().is_some_and(|current| current.rules >= rules::REDRAW);
+        let has_redraws = Features::in_force(self.writes.reconfiguration()).redraws;
         // Before rules 4, every roll counts once, whatever the state of its key.
         let generation = if has_redraws { self.writes.generation() } else { None };
         has_room(&self.writes.meta().pending, generation, &self.terms.hooks)

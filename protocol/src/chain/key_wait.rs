@@ -3,8 +3,9 @@
 
 use alloc::collections::BTreeMap;
 
+use super::Chain;
 use super::execute::Execution;
-use super::{Chain, rules};
+use super::rules::Features;
 use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
 use crate::hooks::{LaterFlaw, LimitGroup};
@@ -148,7 +149,7 @@ impl Chain {
     /// give every leader a turn before a key comes into force.
     fn blocking_complaints(&self) -> impl Iterator<Item = &VerifiedRecord> {
         let applies = self.has_policies
-            && self.state().rules() >= rules::TIMED_STAGES
+            && Features::of(self.state().rules()).stage_timers
             && !self.terms.hooks.has_later(LaterFlaw::ComplaintIgnored);
         applies.then(|| self.records.complaints()).into_iter().flatten()
     }

@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::card::{CardError, ValidatorCard};
 use super::execute::Execution;
+use super::rules::{self, Features};
 use super::state::{StateEntry, StateKey};
-use super::{Offence, Rejection, rules};
+use super::{Offence, Rejection};
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::beacon::threshold;
 use crate::block::{Height, ValidatorIndex};
@@ -176,7 +177,8 @@ impl Reconfiguration {
     /// remove at most f validators.
     fn only_removes_marked(&self, change: &Change) -> bool {
         let (hash, count) = (change.hash(), self.cards.len());
-        let fewest = if self.rules >= rules::HOSTED { usize::from(threshold(count)) } else { 1 };
+        let is_bounded = Features::of(self.rules).bounded_removal;
+        let fewest = if is_bounded { usize::from(threshold(count)) } else { 1 };
         change.join.is_empty()
             && change.rules.is_none()
             && change.leave.iter().all(|peer| self.marks.contains_key(peer))
@@ -283,7 +285,7 @@ impl Execution<'_> {
         change: Hash,
     ) -> Result<(), Rejection> {
         let reconfiguration = self.writes.reconfiguration().ok_or(Rejection::OldRules)?;
-        if reconfiguration.rules < rules::HOSTED {
+        if !Features::of(reconfiguration.rules).fresh_approvals {
             return Err(Rejection::OldRules);
         }
         // Otherwise a validator could approve its own removal and then cancel it.
@@ -312,7 +314,7 @@ impl Execution<'_> {
         reconfiguration: &Reconfiguration,
         select: impl Fn(PeerId, &Proposal) -> bool,
     ) {
-        if reconfiguration.rules < rules::HOSTED {
+        if !Features::of(reconfiguration.rules).fresh_approvals {
             return;
         }
         for proposer in reconfiguration.peers() {
@@ -407,7 +409,7 @@ impl Execution<'_> {
     /// quorum that knows of the dealer's fault can then cause a redraw.
     pub(super) fn restart_changes(&mut self) {
         let Some(reconfiguration) = self.writes.reconfiguration() else { return };
-        if reconfiguration.rules < rules::REDRAW {
+        if !Features::of(reconfiguration.rules).redraws {
             return;
         }
         let mut reconfiguration = reconfiguration.clone();

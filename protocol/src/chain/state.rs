@@ -183,29 +183,6 @@ struct Content {
     roster: Hash,
 }
 
-impl StateKey {
-    /// The first rules version whose states can have this key. Releases without that version
-    /// cannot decode it.
-    pub const fn min_rules(&self) -> u32 {
-        match self {
-            Self::Meta
-            | Self::Generation
-            | Self::DiceKey(..)
-            | Self::Deal(..)
-            | Self::Account(_)
-            | Self::Table(_) => rules::FIRST,
-            Self::Council
-            | Self::Proposal(_)
-            | Self::NextGeneration
-            | Self::End(_)
-            | Self::Name(_) => rules::RECONFIGURATION,
-            Self::Game(_) | Self::Applicants | Self::EmptyAccounts | Self::EmptyAccount(_) => {
-                rules::HOSTED
-            }
-        }
-    }
-}
-
 impl StateEntry {
     /// The chips in this entry.
     pub(super) fn chips(&self) -> Chips {
@@ -371,7 +348,7 @@ impl State {
 
     /// The rules version by which the next block is executed.
     pub fn rules(&self) -> u32 {
-        self.reconfiguration().map_or(rules::FIRST, |reconfiguration| reconfiguration.rules)
+        rules::or_first(self.reconfiguration().map(|reconfiguration| reconfiguration.rules))
     }
 
     /// The validators' proposals, by their proposers.

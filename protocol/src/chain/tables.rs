@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::execute::{Execution, player};
-use super::{Rejection, TableId, rules};
+use super::rules::Features;
+use super::{Rejection, TableId};
 use crate::craps::{Chips, Moment, Table, TableError, TableEvent, Timeouts};
 use crate::hooks::LimitGroup;
 use crate::identity::PeerId;
@@ -91,9 +92,7 @@ impl TableAction {
 
 impl Execution<'_> {
     pub(super) fn hosts_tables(&self) -> bool {
-        self.writes
-            .reconfiguration()
-            .is_some_and(|reconfiguration| reconfiguration.rules >= rules::HOSTED)
+        Features::in_force(self.writes.reconfiguration()).hosting
     }
 
     pub(super) const fn timeouts(&self) -> Timeouts {

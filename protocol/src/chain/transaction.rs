@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::accusation::Accusation;
 use super::game::GameOperation;
 use super::reconfiguration::Change;
-use super::rules;
 use super::tables::TableAction;
 use crate::block::Height;
 use crate::craps::{Bet, Chips, Round, Rules};
@@ -232,30 +231,6 @@ impl Operation {
             return None;
         };
         Some(*amount)
-    }
-
-    /// The first rules version that has it. Releases without that version cannot decode it.
-    pub const fn min_rules(&self) -> u32 {
-        match self {
-            Self::Transfer { .. }
-            | Self::OpenTable { .. }
-            | Self::CloseTable { .. }
-            | Self::Sit { .. }
-            | Self::Stand { .. }
-            | Self::Bet { .. }
-            | Self::TakeDown { .. }
-            | Self::Ready { .. }
-            | Self::Roll { .. }
-            | Self::SetWorking { .. }
-            | Self::Fund { .. }
-            | Self::Draw { .. }
-            | Self::PassDice { .. } => rules::FIRST,
-            Self::Propose { .. }
-            | Self::Approve { .. }
-            | Self::SetName { .. }
-            | Self::Accuse { .. } => rules::RECONFIGURATION,
-            Self::Game(_) | Self::Manage { .. } | Self::WithdrawApproval { .. } => rules::HOSTED,
-        }
     }
 
     /// The table that the operation is for, and the round if it names one.

@@ -6,8 +6,9 @@
 
 use super::admission::weight_with;
 use super::execute::Execution;
+use super::rules::Features;
 use super::state::{PendingRoll, TableEntry};
-use super::{Operation, Rejection, TableId, VerifiedTransaction, rules};
+use super::{Operation, Rejection, TableId, VerifiedTransaction};
 use crate::hooks::{Limit, LimitGroup};
 
 /// Maximum work of the settlements in a block that records more than one coin.
@@ -44,9 +45,7 @@ pub(super) struct Work {
 impl Execution<'_> {
     /// Whether the block's rules limit its work and the number of empty accounts.
     pub(super) fn has_limits(&self) -> bool {
-        self.writes
-            .reconfiguration()
-            .is_some_and(|reconfiguration| reconfiguration.rules >= rules::HOSTED)
+        Features::in_force(self.writes.reconfiguration()).limits
     }
 
     /// The block's work after settling the rolls of one coin; `None` if that exceeds the limit.

@@ -233,7 +233,7 @@ impl Follower {
     /// The rules version of the [known epoch](Self::epoch).
     pub fn rules(&self) -> u32 {
         let closing = self.ends.last().and_then(Decided::as_end);
-        closing.map_or(crate::chain::rules::FIRST, |closing| closing.rules)
+        crate::chain::rules::or_first(closing.map(|closing| closing.rules))
     }
 
     /// Whether the network is in a later epoch, so that this epoch's end must be requested. Its

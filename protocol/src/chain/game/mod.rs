@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::Execution;
 use super::state::{State, StateEntry, StateKey};
-use super::{Rejection, TableId, rules};
+use super::{Rejection, TableId};
 use crate::craps::Chips;
 use crate::identity::{Address, PeerId};
 use crate::time::BlockTime;
@@ -206,11 +206,7 @@ impl Execution<'_> {
         address: &Address,
         operation: &GameOperation,
     ) -> Result<(), Rejection> {
-        if self
-            .writes
-            .reconfiguration()
-            .is_none_or(|reconfiguration| reconfiguration.rules < rules::HOSTED)
-        {
+        if !self.hosts_tables() {
             return Err(Rejection::OldRules);
         }
         let sender = address.peer;

@@ -8,7 +8,8 @@ use core::time::Duration;
 
 use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Header, Height, View};
-use crate::chain::{BlockError, Body, Chain, rules};
+use crate::chain::rules::Features;
+use crate::chain::{BlockError, Body, Chain};
 use crate::consensus::{Consensus, Demand, Input};
 use crate::time::{BlockTime, Time};
 use crate::wire::Hash;
@@ -93,7 +94,7 @@ impl Proposer {
                 let counts_blocks = || is_brisk && chain.unrecorded(&hash).is_empty();
                 content =
                     content || tip.has_content && (consensus.wants_successor() || counts_blocks());
-                if is_brisk && chain.state().rules() < rules::TIMED_STAGES {
+                if is_brisk && !Features::of(chain.state().rules()).stage_timers {
                     // A stage of a large DKG waits for a silent member for about a hundred blocks,
                     // which is long enough even without pauses between them.
                     content = content || consensus.gathers() && awaits_dkg_deadline(chain);

@@ -12,7 +12,8 @@ use super::epochs::removal::automatic_removal;
 use crate::beacon::generation::{Generation, Stage};
 use crate::beacon::threshold;
 use crate::block::ValidatorIndex;
-use crate::chain::{State, rules};
+use crate::chain::State;
+use crate::chain::rules::Features;
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
 use crate::consensus::jump::JumpWait;
@@ -263,9 +264,10 @@ pub(super) fn describe_stranded(state: &State) -> Option<String> {
         0 => String::new(),
         count => format!(" (and at {count} more)"),
     };
-    let mut remedy = match state.rules() {
-        rules::REDRAW.. => format!("approve `bitcraps network change --remove {dealer}`"),
-        _ => "run `bitcraps network upgrade`".to_string(),
+    let mut remedy = if Features::of(state.rules()).redraws {
+        format!("approve `bitcraps network change --remove {dealer}`")
+    } else {
+        "run `bitcraps network upgrade`".to_string()
     };
     if let Some((change, reconfiguration)) = automatic_removal(state).zip(state.reconfiguration()) {
         remedy.push_str(

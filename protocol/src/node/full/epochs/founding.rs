@@ -15,7 +15,7 @@ use crate::node::full::Node;
 
 impl Node {
     /// Starts a network that has no blocks with these rules instead of the newest. With
-    /// [`rules::FIRST`], it stays in epoch 0. Call it at every start, on every founder.
+    /// rules 1, it stays in epoch 0. Call it at every start, on every founder.
     #[cfg(any(test, feature = "simulation"))]
     pub fn begin_with_rules(&mut self, version: u32) {
         self.chain.want_start_with(version);
@@ -23,8 +23,7 @@ impl Node {
 
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
-        // Every release that greets has rules 2.
-        let version = version.max(rules::RECONFIGURATION);
+        let version = rules::after_first(version);
         let validator = self.consensus.validators().index(&peer);
         // A circuit can claim any name.
         let validator = validator.filter(|index| Some(*index) != self.consensus.index());

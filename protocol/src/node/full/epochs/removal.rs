@@ -4,7 +4,8 @@
 use alloc::boxed::Box;
 
 use crate::beacon::threshold;
-use crate::chain::{Change, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State, rules};
+use crate::chain::rules::Features;
+use crate::chain::{Change, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State};
 use crate::node::full::Node;
 use crate::wire::List;
 
@@ -77,7 +78,7 @@ impl Node {
 /// their operators: the rules need an upgrade, or more than f marked validators would leave (V3).
 pub(crate) fn automatic_removal(state: &State) -> Option<Change> {
     let reconfiguration = state.reconfiguration()?;
-    if reconfiguration.rules < rules::REDRAW {
+    if !Features::of(reconfiguration.rules).redraws {
         return None;
     }
     let dealers = state.faulty_dealers(state.stranded_rolls().next()?).collect();

@@ -75,7 +75,7 @@ impl Epochs {
 
     /// The newest rules that no validator is known to lack. Nobody can veto leaving rules 1.
     pub(super) fn supported_rules(&self) -> u32 {
-        self.outdated.values().copied().min().unwrap_or(rules::NEWEST).max(rules::RECONFIGURATION)
+        rules::after_first(self.outdated.values().copied().min().unwrap_or(rules::NEWEST))
     }
 
     pub(super) fn note_founder(&mut self, founder: ValidatorIndex, version: u32) {
