@@ -180,16 +180,18 @@ impl Consensus {
     /// Takes a jump vote as an offer, and relays it. Returns false if it is forged.
     pub(in crate::consensus) fn on_jump_vote(&mut self, link: LinkId, vote: &Vote) -> bool {
         let Statement::Nullify { view, highest } = vote.statement else { return true };
-        let is_ahead = view.0 > self.view.0 + VIEW_WINDOW || view > self.view && self.is_jumping();
+        let is_far = view.0 > self.view.0 + VIEW_WINDOW;
+        let is_ahead = is_far || view > self.view && self.is_jumping();
         if !is_ahead || !self.is_possible_target(vote.voter, view) {
             return true;
         }
         let now = self.now;
         let known = self.jump.joint.offers.get(vote.voter).filter(|known| known.is_valid(now));
-        // Any other vote may be replayed from a lost branch. One below the offer is kept all the
-        // same, since a validator may jump to less than it offers.
+        // Any other vote may be replayed from a lost branch, or be an ordinary one from the views
+        // after this validator's jump. One below the offer is kept all the same, since a validator
+        // may jump to less than it offers.
         let is_current = known.is_some_and(|known| known.offer.target == view)
-            || is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
+            || is_far && is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
         let kept = known.and_then(|known| known.vote);
         if !is_current && known.is_none_or(|known| known.offer.target < view) {
             return true;
