@@ -284,14 +284,17 @@ impl Sync {
     }
 
     /// Records the epoch and view of a neighbour's status. Its first status in an epoch may be
-    /// answered at once, which cannot cause an echo: `epoch` is at most this node's own.
-    pub(super) fn announce(&mut self, link: LinkId, epoch: Epoch, view: View, now: Time) {
-        let Some(known) = self.links.get_mut(&link) else { return };
+    /// answered at once, which cannot cause an echo: `epoch` is at most this node's own. Returns
+    /// whether this is that first status.
+    pub(super) fn announce(&mut self, link: LinkId, epoch: Epoch, view: View, now: Time) -> bool {
+        let Some(known) = self.links.get_mut(&link) else { return false };
         known.announced = known.announced.max(Some(view));
-        if epoch > known.epoch {
+        let is_first = epoch > known.epoch;
+        if is_first {
             known.epoch = epoch;
             known.next_status = now;
         }
+        is_first
     }
 
     /// The highest view that a neighbour has announced, in any epoch.
