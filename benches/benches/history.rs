@@ -11,9 +11,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{ApiRequest, Body, Call, Caller, HistoryView, Service};
-use bitcraps_host::audit::Auditor;
-use bitcraps_host::journal::{self, Journal, Origin, Recovery};
-use bitcraps_host::{Host, Identity, Options};
+use bitcraps_host::observe::audit::Auditor;
+use bitcraps_host::{Host, Options};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
@@ -22,6 +21,8 @@ use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
+use bitcraps_store::journal::{Journal, Origin, Recovery};
+use bitcraps_store::{Identity, journal};
 
 const LENGTHS: [u64; 3] = [10_000, 100_000, 1_000_000];
 const START_MS: u64 = 1_700_000_000_000;

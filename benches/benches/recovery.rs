@@ -18,7 +18,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_benches::cpu_time;
-use bitcraps_host::journal::{self, Origin, Recovery};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
@@ -31,6 +30,8 @@ use bitcraps_protocol::node::{Config, Node, Setup, SnapshotConfig};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::{Hash, Text};
 use bitcraps_sim::latency::Latency;
+use bitcraps_store::journal;
+use bitcraps_store::journal::{Origin, Recovery};
 use bytes::Bytes;
 
 const BLOCKS: u64 = 100_000;
@@ -273,7 +274,9 @@ fn syncs() {
 }
 
 fn journal_bytes() {
-    use bitcraps_sim::{config::RunConfig, extension::Extensions, world::World};
+    use bitcraps_sim::config::RunConfig;
+    use bitcraps_sim::extension::Extensions;
+    use bitcraps_sim::world::World;
     let mut config = RunConfig::default();
     config.stand_in = true;
     config.disk = Latency::Constant { micros: 500 };

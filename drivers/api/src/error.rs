@@ -178,7 +178,7 @@ impl<'de> Deserialize<'de> for RequestError {
         }
         let Received { code, message, cause, retry_after_ms, effect, id } =
             Received::deserialize(deserializer)?;
-        let cause = cause.unwrap_or_else(|| crate::compat::cause_of(code, &message));
+        let cause = cause.unwrap_or_else(|| CauseCode::UNKNOWN.into());
         let error = Self::of(code, cause, message);
         // A node that sends the effect omits the hint on purpose.
         let retry_after_ms = retry_after_ms.or(error.retry_after_ms.filter(|_| effect.is_none()));

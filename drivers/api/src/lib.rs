@@ -18,7 +18,6 @@ mod bluetooth;
 mod cause;
 mod change;
 mod chat;
-mod compat;
 mod diagnosis;
 #[cfg(feature = "std")]
 #[doc(hidden)]
@@ -83,8 +82,6 @@ pub use change::{
     ProposalView, changes,
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
-#[doc(hidden)]
-pub use compat::*;
 pub use diagnosis::{
     DiagnosticView, DiceWaitView, SkippedLeaderView, StallView, TimeAheadView, UndecidedView,
 };

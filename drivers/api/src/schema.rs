@@ -38,15 +38,6 @@ impl JsonSchema for House {
     }
 }
 
-/// Adds the field that `Failure` computes while it is serialized.
-pub(crate) fn add_retry_after(schema: &mut Schema) {
-    schema.ensure_object()["properties"]["retry_after_ms"] = json!({
-        "description": "The delay before a retry. Present only if the error is temporary.",
-        "type": "integer",
-        "minimum": 0,
-    });
-}
-
 /// Requires exactly one of a `ChatRequest`'s `table` and `peer`. Client generators would take a
 /// `oneOf` for a union of two types without `text`.
 pub(crate) fn require_one_room(schema: &mut Schema) {

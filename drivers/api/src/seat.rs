@@ -149,8 +149,7 @@ impl PlayedView {
     /// Returns the error of a transaction that has failed.
     pub fn error(&self) -> Option<RequestError> {
         let TransactionState::Failed { reason } = &self.transaction.state else { return None };
-        let cause = self.cause.clone();
-        let cause = cause.unwrap_or_else(|| crate::compat::cause_of(Code::Failed, reason));
+        let cause = self.cause.clone().unwrap_or_else(|| crate::CauseCode::UNKNOWN.into());
         let (effect, id) =
             (self.effect.unwrap_or(Effect::Unknown), self.transaction.id.parse().ok());
         Some(RequestError::new(Code::Failed, cause, reason).with_effect(effect, id))

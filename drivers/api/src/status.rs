@@ -485,10 +485,7 @@ impl ConditionView {
 
     /// Returns whether the node abstains because of `cause`.
     pub fn abstains_for(&self, cause: Abstention) -> bool {
-        match &self.abstain_cause {
-            Some(name) => name == cause.name(),
-            None => crate::compat::abstains_for(&self.status, cause),
-        }
+        self.abstain_cause.as_deref() == Some(cause.name())
     }
 }
 

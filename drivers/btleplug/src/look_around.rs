@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_host::api::BluetoothView;
+use bitcraps_api::BluetoothView;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 use tokio::time::timeout;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem;
 
-use bitcraps_host::api::{AdapterView, BluetoothView, NearbyNodeView};
+use bitcraps_api::{AdapterView, BluetoothView, NearbyNodeView};
 use tokio::sync::watch;
 
 use crate::radio::{Adapter, Command};

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use bitcraps_host::api::BluetoothView;
+use bitcraps_api::BluetoothView;
 use bitcraps_host::api::RadioOffer;
 use bitcraps_host::{LinkInbound, LinkSink, Links};
 use bitcraps_protocol::event::{CloseReason, Endpoint, LinkKind};

@@ -15,8 +15,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_api::gateway::Gateway as GatewayAddress;
 use bitcraps_host::config::AddressRange;
-use bitcraps_host::gateway::Gateway as GatewayAddress;
 use bitcraps_host::net::tcp::listen;
 use bytes::Bytes;
 use http_body_util::Full;

@@ -6,7 +6,7 @@
 
 use std::net::SocketAddr;
 
-use bitcraps_host::gateway::Gateway;
+use bitcraps_api::gateway::Gateway;
 use iroh::RelayUrl;
 use iroh_relay::server::RelayUrls;
 

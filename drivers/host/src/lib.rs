@@ -6,8 +6,9 @@
 //! and `bitcraps-smol` add the asynchronous I/O.
 //!
 //! ```no_run
-//! use bitcraps_host::data_dir::DataDir;
-//! use bitcraps_host::{Host, Identity, Options};
+//! use bitcraps_host::{Host, Options};
+//! use bitcraps_store::Identity;
+//! use bitcraps_store::data_dir::DataDir;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let path = std::path::Path::new("/var/lib/game");
@@ -33,12 +34,12 @@
 //! * [`config`] loads and validates the settings.
 //! * [`sys`] has clocks, the limit on open files and local sockets.
 //!
-//! Storage is in [`bitcraps_store`], and offline play in [`bitcraps_practice`].
+//! The API's shared types are in [`bitcraps_api`], storage in [`bitcraps_store`], and offline play in
+//! [`bitcraps_practice`].
 //!
 //! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 pub mod api;
-mod compat;
 pub mod config;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
@@ -48,22 +49,9 @@ pub mod observe;
 pub mod runtime;
 pub mod sys;
 
-#[doc(hidden)]
-pub use bitcraps_api::{duration, output_file};
-pub use bitcraps_api::{gateway, link, parse_error, user_file, user_text};
-pub use bitcraps_store::Identity;
-pub use compat::*;
 pub use config::{History, Options, RelayOptions};
+pub use observe::log;
 pub use runtime::{
     Away, Exit, FailureKind, Gateways, Handle, Host, LinkInbound, LinkOutbound, LinkSink, Links,
     Route, Service, Services, StartError, Trouble, Unreachable,
 };
-
-#[doc(hidden)]
-pub use bitcraps_store::history::{StoredRolls, night_starts};
-#[doc(hidden)]
-pub use bitcraps_store::host_options;
-#[doc(hidden)]
-pub use bitcraps_store::nights_file;
-#[doc(hidden)]
-pub use bitcraps_store::rescue;

@@ -10,15 +10,16 @@ mod vectors;
 
 use std::path::Path;
 
-use bitcraps_host::api::{ReceiptView, check};
-use bitcraps_host::audit;
-use bitcraps_host::backup::{self, Directory, HEADER_BYTES, Header, Records};
-use bitcraps_host::ticket::{GroupTicket, Ticket};
+use bitcraps_api::ticket::{GroupTicket, Ticket};
+use bitcraps_api::{ReceiptView, check};
+use bitcraps_host::observe::audit;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::identity::{Address, Keypair};
 use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
 use bitcraps_protocol::wire::Hash;
+use bitcraps_store::backup;
+use bitcraps_store::backup::{Directory, HEADER_BYTES, Header, Records};
 use data_encoding::HEXLOWER;
 
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");

@@ -19,7 +19,7 @@ use syn::{Attribute, ItemStruct, Meta, UseTree, Visibility};
 const MAX_NODE_FIELDS: usize = 20;
 
 const HOST: &str = "
-    compat fuzzing
+    fuzzing
     launch
     api
     net
@@ -39,8 +39,7 @@ const STORE: &str = "
 
 const TOKIO: &str = "
     cli
-    compat
-    api_client";
+    api api_client";
 
 const CLI: &str = "
     dev manual screen
@@ -62,7 +61,6 @@ const COMMANDS: &str = "
     account network play shell";
 
 const TOKIO_NODE: &str = "
-    compat
     runtime
     plugin web
     api fetch
@@ -281,8 +279,6 @@ impl Tree {
 
     fn of_driver(src: &Path, name: &str) -> Self {
         let mut tree = Self::parse(src, name);
-        // As in the core, a former name keeps its released path by a re-export.
-        tree.uses.retain(|path| !path.is_reexport || below(&path.to, &["compat"]).is_none());
         for Use { from, to, is_reexport } in std::mem::take(&mut tree.uses) {
             for to in tree.resolve(to) {
                 tree.uses.push(Use { from: from.clone(), to, is_reexport });

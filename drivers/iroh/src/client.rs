@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bitcraps_host::api::GatewayProblem;
-use bitcraps_host::gateway::Gateway;
-use bitcraps_host::user_file;
+use bitcraps_api::gateway::Gateway;
+use bitcraps_api::{GatewayProblem, user_file};
 use iroh::dns::DnsResolver;
 use iroh::{RelayProtocolVersion, RelayUrl, SecretKey};
 use iroh_relay::client::ClientBuilder;

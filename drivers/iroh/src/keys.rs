@@ -1,6 +1,6 @@
 //! The keys under which gateways know a node.
 
-use bitcraps_host::gateway::RelayKey;
+use bitcraps_api::gateway::RelayKey;
 use bitcraps_protocol::identity::{Keypair, NetworkId};
 use iroh::{PublicKey, SecretKey};
 

@@ -12,8 +12,8 @@ mod pool;
 
 use std::time::Duration;
 
+use bitcraps_api::gateway::{Gateway, PageEndpoint};
 use bitcraps_host::Links;
-use bitcraps_host::gateway::{Gateway, PageEndpoint};
 use bitcraps_host::net::tcp::Limits;
 use futures_util::{SinkExt as _, StreamExt as _};
 use iroh::SecretKey;

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bitcraps_host::gateway::RelayKey;
+use bitcraps_api::gateway::RelayKey;
 
 /// The maximum number of permits of one key: one for each gateway, and as many left by a crash.
 const PER_KEY: usize = 8;

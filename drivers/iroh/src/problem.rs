@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use bitcraps_host::api::GatewayProblem;
-use bitcraps_host::gateway::Gateway;
+use bitcraps_api::GatewayProblem;
+use bitcraps_api::gateway::Gateway;
 use iroh_relay::client::{ConnectError, DialError};
 use iroh_relay::protos::handshake;
 use rustls::CertificateError;

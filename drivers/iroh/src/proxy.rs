@@ -4,8 +4,8 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use bitcraps_api::gateway::Gateway;
 use bitcraps_host::config::AddressRange;
-use bitcraps_host::gateway::Gateway;
 use url::Url;
 
 /// A proxy, and the hosts that bypass it.

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::gateway::{Gateway, RelayKey};
+use bitcraps_api::gateway::{Gateway, RelayKey};
 use iroh::endpoint::{Connection, PortmapperConfig, QuicTransportConfig, presets};
 use iroh::{
     Endpoint, EndpointAddr, NetReportConfig, PublicKey, RelayConfig, RelayMode, RelayUrl,

@@ -9,9 +9,9 @@ use std::mem::replace;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_api::GatewayProblem;
+use bitcraps_api::gateway::Gateway;
 use bitcraps_host::Links;
-use bitcraps_host::api::GatewayProblem;
-use bitcraps_host::gateway::Gateway;
 use futures_util::future::OptionFuture;
 use iroh::SecretKey;
 use tokio::sync::watch;

@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_api::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
 use bitcraps_host::Links;
-use bitcraps_host::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
 use bitcraps_host::net::tcp::Limits;
 use futures_util::future::{join_all, select_ok};
 use iroh::SecretKey;

@@ -12,11 +12,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
+use bitcraps_api::gateway::{Gateway, IrohEndpoint};
 use bitcraps_host::Links;
 use bitcraps_host::config::{Overrides, Settings};
-use bitcraps_host::gateway::{Gateway, IrohEndpoint};
-use bitcraps_host::inbox::Inbox;
 use bitcraps_host::net::tcp::Limits;
+use bitcraps_host::runtime::inbox::Inbox;
 use bitcraps_iroh::{Client, Iroh, IrohConfig, Keys, Stream, connect};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;

@@ -12,7 +12,7 @@ use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE};
 use bitcraps_host::api::{
     ActiveRequest, Answer, Body, Call, Caller, Connection, Connections, Head, SOCKET_NAME, Service,
 };
-use bitcraps_host::audit::Auditor;
+use bitcraps_host::observe::audit::Auditor;
 use smol::Async;
 use smol::future::or;
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};

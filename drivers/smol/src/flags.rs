@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use bitcraps_host::config::Overrides;
-use bitcraps_host::exit::Usage;
+use bitcraps_host::launch::exit::Usage;
 use lexopt::{Arg, Parser};
 
 const HELP: &str = "\

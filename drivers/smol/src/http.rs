@@ -4,11 +4,12 @@
 use std::io;
 use std::pin::pin;
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_host::api::route::{
     BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body,
     slow_body, truncated_body,
 };
-use bitcraps_host::api::{Answer, ApiResponse, Body, CauseCode, Code, Head, RequestError};
+use bitcraps_host::api::{Answer, ApiResponse, Body, Head};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;

@@ -5,7 +5,6 @@
 //! on a socket. This crate only transports frames, requests and responses.
 
 pub mod api;
-mod compat;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 mod http;

@@ -1,22 +1,21 @@
 //! Runs a node with its TCP links, local discovery and API.
 
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-use std::thread;
 use std::time::Instant;
+use std::{io, thread};
 
 use bitcraps_host::api::SOCKET_NAME;
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::{DataDir, DataDirError};
-use bitcraps_host::identity::Passphrase;
-use bitcraps_host::lan::Lan;
 use bitcraps_host::launch::group::GroupClaim;
+use bitcraps_host::launch::redeem::{Claim, ClaimError, redeem_ticket};
 use bitcraps_host::launch::{LaunchError, Launched};
+use bitcraps_host::net::lan::Lan;
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
-use bitcraps_host::redeem::{Claim, ClaimError, redeem_ticket};
 use bitcraps_host::{Exit, Handle, Host};
 use bitcraps_protocol::identity::Address;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::identity::Passphrase;
 use smol::channel::{Receiver, bounded};
 use smol::lock::OnceCell;
 
@@ -212,10 +211,9 @@ impl Drop for ExitWatcher {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::Identity;
-    use bitcraps_host::lock::Lock;
-
     use bitcraps_protocol::testing::GenesisBuilder;
+    use bitcraps_store::Identity;
+    use bitcraps_store::lock::Lock;
 
     use super::*;
 

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
 
-use bitcraps_host::clock::Clock;
-use bitcraps_host::gateway::IrohEndpoint;
-use bitcraps_host::net::tcp::{frame, unreachable};
+use bitcraps_api::gateway::IrohEndpoint;
+use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, endpoint_of, frame, unreachable};
+use bitcraps_host::sys::clock::Clock;
 use bitcraps_protocol::chain::{Genesis, GenesisError};
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Keypair, NetworkId, ProofOfWork};
@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::internet;
-use crate::tcp::{FRAME_BYTES, Limits, connect, endpoint_of};
+use crate::tcp::connect;
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// The delay between the starts of two attempts on one transport.
@@ -309,17 +309,16 @@ impl Fetcher {
 mod tests {
     use std::collections::BTreeMap;
 
-    use bitcraps_host::inbox::{Inbox, Input as HostInput, LinkUp, Taken};
+    use bitcraps_host::net::tcp::TcpConfig;
+    use bitcraps_host::runtime::inbox::{Inbox, Input as HostInput, LinkUp, Taken};
     use bitcraps_host::{LinkSink, Links};
-
     use bitcraps_protocol::event::Event;
     use bitcraps_protocol::testing::{GenesisBuilder, keypair};
-
     use bitcraps_protocol::wire::Hash;
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::tcp::{Tcp, TcpConfig};
+    use crate::tcp::Tcp;
 
     fn genesis(name: &str) -> Genesis {
         GenesisBuilder::new([&keypair(0)]).name(name).dealt(2).build()

@@ -1,10 +1,9 @@
-//! A BitCraps node's I/O on tokio. Programs use these modules through `bitcraps-tokio`.
+//! A BitCraps node's I/O on tokio. Internal: programs embed a node through `bitcraps-tokio`.
 //!
 //! They are a separate package so that release builds can optimise them, but not the command line.
 
 pub mod api;
 pub mod backup;
-mod compat;
 #[doc(hidden)]
 pub mod features;
 pub mod fetch;

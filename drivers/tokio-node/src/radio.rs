@@ -40,7 +40,7 @@ pub struct Heard {
 
 /// Tries the adapters of the settings for a few seconds. Returns `None` without Bluetooth support.
 #[doc(hidden)]
-pub async fn inspect(config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+pub async fn inspect(config: &Settings) -> Option<bitcraps_api::BluetoothView> {
     built::inspect(config).await
 }
 
@@ -77,7 +77,7 @@ mod built {
         }
     }
 
-    pub(super) async fn inspect(_config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+    pub(super) async fn inspect(_config: &Settings) -> Option<bitcraps_api::BluetoothView> {
         None
     }
 
@@ -174,7 +174,7 @@ mod built {
         }
     }
 
-    pub(super) async fn inspect(config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+    pub(super) async fn inspect(config: &Settings) -> Option<bitcraps_api::BluetoothView> {
         let system = System { adapters: config.adapters.value.clone() };
         Some(bitcraps_btleplug::inspect(system, Duration::from_secs(3)).await)
     }

@@ -14,9 +14,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{Code, Effect, OperationRequest};
-use bitcraps_host::strategy::simulation::{self, Plan};
-use bitcraps_host::strategy::{Order, Seated, Strategy};
+use bitcraps_api::{Code, Effect, OperationRequest};
+use bitcraps_practice::strategy::simulation::Plan;
+use bitcraps_practice::strategy::{Order, Seated, Strategy, simulation};
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::timeout;

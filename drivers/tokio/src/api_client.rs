@@ -12,20 +12,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bitcraps_host::api::names::Labels;
-use bitcraps_host::api::{
-    AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
-    GroupInvitationRequest, GroupInvitationView, HeaderView, HealthView, HistoryCursor,
-    HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey,
-    InvitationRequest, InvitationView, InvitationWithCode, KeyCopiesRequest, KeyCopiesView,
-    KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView,
-    PlayedView, PlayerView, ReceiptView, RequestError, RotationRequest, RotationView, SOCKET_NAME,
-    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
-    TransactionState, TransactionView,
+use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
+use bitcraps_api::names::Labels;
+use bitcraps_api::{
+    AccountView, ChangeRequest, ChangesView, ChatRequest, ChatView, Code, ConditionView,
+    DiagnosticView, Effect, GameSummary, GameView, HeaderView, HostedSummary, HostedTable,
+    InvitationRequest, LinesView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
+    ReceiptView, RequestError, RotationRequest, RotationView, SnapshotView, StatusView, SupplyView,
+    TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, ApiResponse, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal,
-    HostedSummary, HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
+    ActivityView, ApiResponse, BlocksView, GroupRenewal, HealthView, HistoryCursor,
+    HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey,
+    InvitationView, InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest,
+    LABEL_KEYS, NIGHT_PATH, NewKeyRequest, NewKeyView, NightRequest, NightSettings, SOCKET_NAME,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};

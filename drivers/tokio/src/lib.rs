@@ -14,10 +14,10 @@
 //!
 //! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
+pub mod api;
 pub mod api_client;
-mod compat;
 
-pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};
-pub use bitcraps_tokio_node::{api, backup, fetch, internet, plugin, radio, runtime, tcp, web};
-
-pub use self::compat::*;
+pub use bitcraps_api::ticket;
+pub use bitcraps_host::config;
+pub use bitcraps_store::data_dir;
+pub use bitcraps_tokio_node::runtime;

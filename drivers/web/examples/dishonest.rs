@@ -17,9 +17,9 @@ use std::time::Duration;
 
 use bitcraps_api::gateway::PageEndpoint;
 use bitcraps_api::ticket::{Ticket, Voucher};
-use bitcraps_host::clock::{Clock, unix_ms};
-use bitcraps_host::inbox::{Inbox, Input, Taken};
-use bitcraps_host::tcp::Limits;
+use bitcraps_host::net::tcp::Limits;
+use bitcraps_host::runtime::inbox::{Inbox, Input, Taken};
+use bitcraps_host::sys::clock::{Clock, unix_ms};
 use bitcraps_host::{LinkSink, Links};
 use bitcraps_protocol::chain::{Operation, StateEntry, TableId};
 use bitcraps_protocol::craps::{Chips, Rules};
@@ -29,7 +29,7 @@ use bitcraps_protocol::light::{EntryProof, Found, PushMessage};
 use bitcraps_protocol::simulation::{Outgoing, Packet};
 use bitcraps_protocol::testing::{GenesisBuilder, Network, WORK_BITS, address, keypair, keypairs};
 use bitcraps_protocol::wire::{List, Text};
-use bitcraps_tokio::web::{Web, WebConfig};
+use bitcraps_tokio_node::web::{Web, WebConfig};
 
 /// The chips in the ticket.
 const CHIPS: Chips = Chips(500);

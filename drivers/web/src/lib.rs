@@ -20,7 +20,6 @@ mod abi;
 mod assets;
 mod boundary;
 mod bridge;
-mod compat;
 mod condition;
 mod group;
 mod joining;
@@ -46,8 +45,6 @@ mod watch;
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};
 pub use boundary::{Happened, PageOutput};
-#[doc(hidden)]
-pub use compat::*;
 pub use condition::Condition;
 pub use page::{Page, parse_phrase};
 pub use request::PageRequest;

@@ -21,8 +21,8 @@ use std::panic::{self, AssertUnwindSafe};
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 use bitcraps_host::api::RadioCode;
-use bitcraps_host::ticket::{Invitation, RoutedTicket, Ticket};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::List;

@@ -1,7 +1,7 @@
 //! Tests of the code and of single exchanges. `tests/air` has whole searches.
 
+use bitcraps_api::ticket::{GroupPass, Voucher};
 use bitcraps_host::api::{RadioCodeError, RadioOffer};
-use bitcraps_host::ticket::{GroupPass, Voucher};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Epoch, ProofOfWork};

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use bitcraps_api::group::{ClaimState, Claimant, Step};
+use bitcraps_api::ticket::{GroupPass, Invitation, RoutedTicket, Ticket};
 use bitcraps_btleplug::join::{Credential, Found, JoinError};
 use bitcraps_host::api::{RadioCode, RadioOffer};
-use bitcraps_host::ticket::{GroupPass, Invitation, RoutedTicket, Ticket};
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Operation, rules};
 use bitcraps_protocol::craps::{Chips, Player, Rules};

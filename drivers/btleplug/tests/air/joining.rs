@@ -9,7 +9,7 @@ use bitcraps_btleplug::transport::Transport;
 use bitcraps_btleplug::{Beacon, Bluetooth, Card, Config, Policy, Profile};
 use bitcraps_host::Links;
 use bitcraps_host::api::RadioOffer;
-use bitcraps_host::inbox::Inbox;
+use bitcraps_host::runtime::inbox::Inbox;
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::testing::{MINUTE, SECOND};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use bitcraps_api::BluetoothView;
 use bitcraps_btleplug::radio::{Adapter, Command, Condition, Device, Event, Port, Radio};
 use bitcraps_btleplug::{Beacon, Bluetooth, Card, Config, Monitor, Profile};
 use bitcraps_host::Links;
-use bitcraps_host::api::BluetoothView;
-use bitcraps_host::inbox::Inbox;
+use bitcraps_host::runtime::inbox::Inbox;
 use tokio::sync::mpsc;
 
 use crate::deadline::Deadline;

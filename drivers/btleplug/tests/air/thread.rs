@@ -5,7 +5,7 @@ use std::time::Duration;
 use bitcraps_btleplug::radio::{Adapter, Command, Condition, Device, Event, Port, Radio, Role};
 use bitcraps_btleplug::{Beacon, Bluetooth, Card, Config, Policy, Profile, TRANSPORT};
 use bitcraps_host::Links;
-use bitcraps_host::inbox::{Dialer, Inbox, Input, LinkUp, Taken};
+use bitcraps_host::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Taken};
 use bitcraps_protocol::event::{Direction, Endpoint, Event as NodeEvent, LinkKind};
 use bytes::Bytes;
 use tokio::sync::mpsc;

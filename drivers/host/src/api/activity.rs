@@ -1,12 +1,13 @@
 //! `GET /v1/activity`: the events at hosted tables and in games. They have a route of their own
 //! because released clients of `GET /v1/events` reject unknown event types.
 
+use bitcraps_api::RequestError;
 use bitcraps_store::history::{Activity, ActivityKind};
 use serde::{Deserialize, Serialize};
 
+use super::ask;
 use super::blocking::spawn_blocking;
 use super::reads::reader::Reader;
-use super::{RequestError, ask};
 
 /// The number of events after which a response ends with the current block.
 pub(super) const PAGE_EVENTS: usize = 1000;

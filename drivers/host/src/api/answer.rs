@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use bitcraps_api::{Code, RequestError};
 use bytes::Bytes;
 use futures_channel::mpsc;
 use serde::{Deserialize, Serialize};
 
-use super::HealthView;
 use super::hand_file::HandFile;
 use super::stream::EventStream;
-use super::{BlockStamp, Code, RequestError};
+use super::{BlockStamp, HealthView};
 
 /// The body of an error response.
 #[derive(Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! Queries the node, which runs on its own thread, through runtime-independent futures.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Command, CommandError, CommandId};
 use bitcraps_protocol::light::{Proven, Query};
@@ -7,7 +8,6 @@ use bitcraps_protocol::node::{LightNode, Node};
 use bytes::Bytes;
 use futures_channel::oneshot;
 
-use super::{CauseCode, Code, RequestError};
 use crate::runtime::Handle;
 
 /// Calls `query` with the node and returns the result.

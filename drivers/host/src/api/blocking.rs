@@ -3,9 +3,8 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use futures_channel::oneshot;
-
-use super::{CauseCode, Code, RequestError};
 
 /// The maximum number of threads, including those of cancelled requests. Further requests are
 /// refused.

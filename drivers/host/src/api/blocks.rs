@@ -1,5 +1,6 @@
 //! `GET /v1/blocks`: finalized blocks, in pages.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{Body, StateEntry, StateKey};
 use bitcraps_protocol::journal::Entry;
@@ -9,7 +10,7 @@ use bitcraps_protocol::wire::{Hash, decode, encode};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{CauseCode, Code, PAGE_BYTES, RequestError, hex, unhex};
+use super::{PAGE_BYTES, hex, unhex};
 
 const HEADER_BYTES: usize = 1024;
 

@@ -1,8 +1,8 @@
 //! `GET /v1/status`: the node's status.
 
+use bitcraps_api::{AwayView, ConditionView, RouteView, UnreachableView, status};
 use bitcraps_protocol::node::Status;
 
-use super::{AwayView, ConditionView, RouteView, UnreachableView, status};
 use crate::runtime::Handle;
 
 /// Returns the node's status, with its unreachable peers and lifecycle state.

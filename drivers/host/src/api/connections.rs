@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use futures_channel::oneshot;
 
+use super::ApiRequest;
 use super::request::Pace;
 use super::route::WAIT;
-use super::{ApiRequest, CauseCode, Code, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// How long a connection may be idle without risk of eviction.

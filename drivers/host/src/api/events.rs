@@ -6,14 +6,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::task::{Context, Poll, Waker};
 
-use bitcraps_api::event;
+use bitcraps_api::{Cause, Effect, EventView, RequestError, event};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::Bytes;
 use serde::Serialize;
 
 use super::answer::json;
-use super::{Cause, Effect, EventView, RequestError};
 use crate::sys::sync::{Mutex, lock};
 
 /// The maximum number of wakers stored between two events; far more than there can be readers.
@@ -288,6 +287,14 @@ impl After {
             let message = format!("after must be an event_id or a block height, not {text:?}");
             RequestError::invalid(message)
         })
+    }
+}
+
+impl std::str::FromStr for After {
+    type Err = RequestError;
+
+    fn from_str(text: &str) -> Result<Self, RequestError> {
+        Self::parse(text)
     }
 }
 

@@ -1,11 +1,11 @@
 //! Hosted games, from a full node's state or from a light node's proofs.
 
-use bitcraps_api::proofs;
+use bitcraps_api::{GameSummary, GameView, RequestError, proofs};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{LightNode, Node};
 
+use super::ask;
 use super::reads::reader::Reader;
-use super::{GameSummary, GameView, RequestError, ask};
 
 /// `GET /v1/games`
 pub(super) async fn list(reader: &Reader<'_>) -> Result<Vec<GameSummary>, RequestError> {

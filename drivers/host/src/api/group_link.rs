@@ -6,11 +6,12 @@
 use std::path::Path;
 
 use bitcraps_api::ticket::GroupPass;
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::chain::game::Invitation;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::data_dir::DataDir;
 
-use super::{CauseCode, Code, RequestError, hex, unhex};
+use super::{hex, unhex};
 use crate::sys::sync::{Mutex, lock};
 
 /// The file's name. It has one hex-encoded secret per line.

@@ -6,13 +6,13 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bitcraps_api::user_file;
+use bitcraps_api::group::GroupInvitationRequest;
+use bitcraps_api::{CauseCode, Code, GameInvitationView, RequestError, user_file};
 use bitcraps_protocol::chain::game::InvitationTerms;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{CauseCode, Code, GameInvitationView, GroupInvitationRequest, RequestError};
 use crate::sys::clock::unix_ms;
 
 /// The file's name. It has the line [`HEADER`], and then the terms as JSON.

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use bitcraps_api::{CauseCode, Code, OperationRequest, RequestError};
+
 use super::purse::Purse;
 use super::request::Permission;
-use super::{CauseCode, Code, OperationRequest, RequestError};
 use crate::config::Rights;
 use crate::sys::sync::StdArc;
 

@@ -2,7 +2,9 @@
 
 use std::collections::VecDeque;
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_practice::hands;
+use bitcraps_practice::hands::HandLine;
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{TableId, rules};
@@ -12,7 +14,7 @@ use bytes::Bytes;
 use super::answer::{ErrorBody, json_line};
 use super::blocking::spawn_blocking;
 use super::reads::reader::Reader;
-use super::{CauseCode, Code, HandLine, Hands, RequestError, ask};
+use super::{Hands, ask};
 use crate::runtime::Handle;
 
 /// The hands of a table, from its opening to the latest finalized block at the time of the

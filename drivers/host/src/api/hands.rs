@@ -7,6 +7,7 @@
 //! influence a settlement, so every player begins with [`BANKROLL`]. A bet that a hosted table
 //! returns or calls on appears as its player's own action.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_practice::hands::HandLine;
 use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::block::{Header, View};
@@ -16,8 +17,6 @@ use bitcraps_protocol::craps::hand::{Action, Hand, Name, Op, Step, Verdict};
 use bitcraps_protocol::craps::{Bet, Chips, Dice, Player, Round, Rules, Settlement, TableEvent};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::journal::Entry;
-
-use super::{CauseCode, Code, RequestError};
 
 /// The chips with which every player of an exported hand begins: more than anybody has, and a
 /// number that every JSON reader represents exactly.

@@ -3,9 +3,11 @@
 //! Proxies and libraries add headers of their own, so unknown ones are ignored. The exception is a
 //! header that resembles a guard: its sender would rely on a protection that the node does not give.
 
+use bitcraps_api::RequestError;
+
 use super::query_string::Query;
 use super::route::POST;
-use super::{Answer, ApiRequest, IdempotencyKey, RequestError};
+use super::{Answer, ApiRequest, IdempotencyKey};
 
 /// The header with which a client resumes an event stream.
 const LAST_EVENT_ID: &str = "last-event-id";
@@ -178,7 +180,9 @@ impl Guard {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Body, Code, Effect, ErrorBody};
+    use bitcraps_api::{Code, Effect};
+
+    use super::super::{Body, ErrorBody};
     use super::*;
 
     const PAY: &str = "POST /v1/transactions";

@@ -1,14 +1,15 @@
 //! `GET /v1/history`: the balance changes of an account and of its table's bank.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::craps::{BetResult, Outcome};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::history::{self, EntryKind, Owner, Page, Scope};
 use serde::{Deserialize, Serialize};
 
+use super::ask;
 use super::blocking::spawn_blocking;
 use super::query_string::Query;
 use super::reads::reader::Reader;
-use super::{CauseCode, Code, RequestError, ask};
 use crate::runtime::Handle;
 
 /// The maximum number of entries in a response.

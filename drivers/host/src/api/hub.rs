@@ -5,6 +5,9 @@ use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::task::Poll;
 
+use bitcraps_api::{
+    Cause, CauseCode, Code, Effect, LifeView, Outcome, Outcomes, RequestError, UndecidedView,
+};
 use bitcraps_protocol::chain::{Rejection, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
@@ -15,9 +18,6 @@ use futures_channel::{mpsc, oneshot};
 use super::answer::json_line;
 use super::events::Events;
 use super::undecided::Undecided;
-use super::{
-    Cause, CauseCode, Code, Effect, LifeView, Outcome, Outcomes, RequestError, UndecidedView,
-};
 use crate::runtime::HaltCell;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -261,13 +261,13 @@ impl Tracked {
 mod tests {
     use std::task::{Context, Waker};
 
+    use bitcraps_api::EventLine;
     use bitcraps_protocol::block::{Height, View};
     use bitcraps_protocol::chain::Nonce;
     use bitcraps_protocol::time::BlockTime;
     use bitcraps_protocol::wire::Hash;
 
     use super::*;
-    use crate::api::EventLine;
     use crate::api::events::Polled;
 
     #[test]

@@ -1,5 +1,6 @@
 //! Looks up transactions in a full node's final blocks.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     Body, Operation, SignedTransaction, TableId, Transaction, TransactionId,
@@ -9,7 +10,7 @@ use bitcraps_protocol::journal::Entry;
 
 use super::blocking::spawn_blocking;
 use super::submitter::roll_of;
-use super::{CauseCode, Code, Hub, RequestError, ask};
+use super::{Hub, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 

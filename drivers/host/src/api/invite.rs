@@ -11,6 +11,7 @@ use bitcraps_api::gateway::{
     IrohEndpoint, NodeKeys, PageEndpoint, Routes, TICKET_GATEWAYS, TICKET_NODES,
 };
 use bitcraps_api::ticket::{HINTS, Invitation, RoutedTicket, Ticket, Voucher};
+use bitcraps_api::{CauseCode, Code, InvitationRequest, RequestError};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
@@ -20,8 +21,8 @@ use bitcraps_protocol::wire::{List, Text};
 use bitcraps_store::files;
 use serde::{Deserialize, Serialize};
 
+use super::ask;
 use super::blocking::spawn_blocking;
-use super::{CauseCode, Code, InvitationRequest, RequestError, ask};
 use crate::net::tcp::{TRANSPORT, peer_of, public_address};
 use crate::runtime::Handle;
 
@@ -108,7 +109,7 @@ impl Inviter {
     ) -> Result<(RoutedTicket, Vec<String>), RequestError> {
         let (network, name, bits, key, milestone, validators) = ask::query(handle, move |node| {
             if let Some(table) = table {
-                super::find_table(node.state(), table)?;
+                bitcraps_api::find_table(node.state(), table)?;
             }
             let genesis = node.genesis();
             let key = node.network_key().filter(|_| !relay).cloned();

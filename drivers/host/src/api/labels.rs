@@ -8,7 +8,9 @@ use std::future::ready;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::names::{self, Directory, Labels};
-use bitcraps_api::proofs;
+use bitcraps_api::{
+    CauseCode, ChatRequest, Code, OperationRequest, RequestError, parse_peer, proofs,
+};
 use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
@@ -17,9 +19,7 @@ use bitcraps_protocol::node::{LightNode, Node};
 
 use super::reads::progress::BlockRef;
 use super::reads::reader::Reader;
-use super::{
-    ApiRequest, CauseCode, ChatRequest, Code, OperationRequest, RequestError, ask, parse_peer,
-};
+use super::{ApiRequest, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 

@@ -1,7 +1,10 @@
 //! API requests on a light node, which relies on its neighbours for proofs and for submitting
 //! transactions.
 
-use bitcraps_api::proofs;
+use bitcraps_api::{
+    AccountView, CauseCode, ChatView, Code, HeaderView, HostedSummary, HostedTable,
+    OperationRequest, PlayerView, ReceiptView, RequestError, RolledView, proofs,
+};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::{Room, Words};
@@ -11,13 +14,10 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::node::Node;
 
+use super::ask;
 use super::blocking::spawn_blocking;
 use super::labels::Labeller;
 use super::reads::reader::Reader;
-use super::{
-    AccountView, CauseCode, ChatView, Code, HeaderView, HostedSummary, HostedTable,
-    OperationRequest, PlayerView, ReceiptView, RequestError, RolledView, ask,
-};
 use crate::runtime::Handle;
 
 pub(super) async fn account(reader: &Reader<'_>, id: &str) -> Result<AccountView, RequestError> {

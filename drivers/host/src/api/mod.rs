@@ -14,7 +14,6 @@ mod application;
 pub(crate) mod ask;
 mod blocking;
 mod blocks;
-mod compat;
 mod condition;
 mod connections;
 mod events;
@@ -65,40 +64,7 @@ mod window;
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, ApiResponse, Body, ErrorBody, Lines};
 pub use application::apply_on_start;
-pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
-pub use bitcraps_api::{
-    AccountView, AwayView, BanView, BetView, Cause, ChangeRequest, ChangesView, ChatRequest,
-    ChatView, ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView,
-    FailedView, HeaderView, InvitationRequest, LeavingView, LifeState, LifeView, LineView,
-    LinesView, MarkView, OddsView, OlderValidatorView, OperationRequest, Outcome, Outcomes, Path,
-    PeerView, PendingKeyView, PlayedView, PlayerView, PluginView, PrivateView, ReasonView,
-    ReceiptView, RelayView, RequestError, RolledView, RotationRequest, RotationView, SeatView,
-    Share, SnapshotView, StandingView, StatusView, SupplyView, TableSummary, TableView,
-    TransactionRequest, TransactionState, TransactionView, UnreachableView, VerdictView,
-    build_receipt, changes, check, event, find_account, find_receipt_material, find_table, header,
-    lines, parse_peer, status, supply, tables,
-};
-pub use bitcraps_api::{AdapterView, BluetoothView, NearbyNodeView};
-pub use bitcraps_api::{
-    ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,
-    TrustView, TrustedVerdict,
-};
-pub use bitcraps_api::{CauseCode, Effect, GatewayProblem, GatewayView, RouteView};
-pub use bitcraps_api::{
-    DiagnosticView, DiceWaitView, SkippedLeaderView, StallView, TimeAheadView, UndecidedView,
-};
-pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
-pub use bitcraps_api::{
-    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, find_game,
-    list_games,
-};
-#[doc(hidden)]
-pub use bitcraps_api::{decode_receipt, explain};
-pub use bitcraps_api::{names, night};
-pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks_frame, fill_blocks};
-#[doc(hidden)]
-pub use compat::*;
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
@@ -118,7 +84,7 @@ pub(crate) use light::latest_account;
 pub use monitor::monitor;
 pub use night_link::{NIGHT_PATH, NightRequest, NightSettings};
 #[doc(hidden)]
-pub use night_link::{NightLink, PendingCommand, UNNAMED_HOST, bank_name};
+pub use night_link::{NightLink, PendingCommand, bank_name};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
 #[doc(hidden)]
 pub use radio_offer::RadioOffer;

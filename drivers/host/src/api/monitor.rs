@@ -1,6 +1,8 @@
 //! The routes of the monitoring listener: health probes and metrics.
 
-use super::{Answer, CauseCode, Code, Probe, RequestError};
+use bitcraps_api::{CauseCode, Code, RequestError};
+
+use super::{Answer, Probe};
 use crate::runtime::Handle;
 
 /// Handles a request to the listener that serves only health probes and metrics. `node` is the

@@ -13,7 +13,7 @@ use std::task::{Context, Poll, Waker};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
-use bitcraps_api::proofs;
+use bitcraps_api::{Code, RequestError, proofs};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::craps::Round;
@@ -29,13 +29,12 @@ use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
 use futures_channel::oneshot;
 
-use super::Consistency;
 use super::night_records::{self, StoredNight};
 use super::reads::progress::Progress;
 use super::reads::reader::Reader;
 use super::receipt::find_material;
 use super::submitter::Unpark;
-use super::{Code, RequestError, ask};
+use super::{Consistency, ask};
 use crate::runtime::Handle;
 use crate::runtime::records::RecordCall;
 use crate::sys::sync::{Mutex, StdArc, lock};

@@ -7,7 +7,8 @@ use std::task::Poll;
 
 use bitcraps_api::names::BANK_PREFIX;
 #[doc(hidden)]
-pub use bitcraps_api::names::UNNAMED_HOST;
+use bitcraps_api::names::UNNAMED_HOST;
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::MAX_BOTS;
@@ -17,7 +18,6 @@ use futures_channel::{mpsc, oneshot};
 use serde::{Deserialize, Serialize};
 
 use super::hub::Timeout;
-use super::{CauseCode, Code, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The path to which a [`NightRequest`] is posted.

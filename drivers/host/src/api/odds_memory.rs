@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
+use bitcraps_api::OddsView;
 use bitcraps_protocol::craps::Rules;
 use bytes::Bytes;
 
-use super::OddsView;
 use super::answer::json;
 use crate::sys::sync::{Mutex, lock};
 

@@ -12,6 +12,11 @@ mod reads;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_api::{
+    AccountView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView, EventLine,
+    HeaderView, InvitationRequest, LifeView, OddsView, PlayedView, PlayerView, ReceiptView,
+    RotationView, SnapshotView, TransactionRequest, TransactionView,
+};
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -20,11 +25,8 @@ use serde_json::{Map, Value, json};
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
 use super::{
-    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView,
-    ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
-    HistoryView, InvitationRequest, InvitationView, LifeView, NewKeyView, OddsView, PAGE_BLOCKS,
-    PlayedView, PlayerView, ReceiptView, RotationView, SnapshotView, TransactionRequest,
-    TransactionView, rotation,
+    ApiRequest, BlocksView, ErrorBody, HISTORY_ENTRIES, HISTORY_LAST, HealthView, HistoryView,
+    InvitationView, NewKeyView, PAGE_BLOCKS, rotation,
 };
 
 const REGENERATE: &str = "BITCRAPS_UPDATE_OPENAPI=1 cargo test -p bitcraps-host --lib openapi";
@@ -79,7 +81,7 @@ fn describe_node(api: &mut Description) {
     api.get("/v1/status", "getStatus", "Get the status of the node and its network")
         .returns::<ConditionView>(200, "The status.");
     api.get("/v1/diagnostics", "listDiagnostics", "List the node's recent diagnostics")
-        .returns::<Vec<super::DiagnosticView>>(200, "Up to 300 diagnostics, oldest first.");
+        .returns::<Vec<bitcraps_api::DiagnosticView>>(200, "Up to 300 diagnostics, oldest first.");
     let text = json!({ "type": "string" });
     api.get("/v1/metrics", "getMetrics", "Get the node's metrics").content(
         200,
@@ -128,7 +130,7 @@ fn describe_chain(api: &mut Description) {
         .account("path", "account", "The account.")
         .returns::<AccountView>(200, "The account, with a balance of 0 if it does not exist.");
     api.get("/v1/supply", "getSupply", "Get the distribution of the chip supply")
-        .returns::<super::EscrowedSupply>(200, "The supply after the latest finalized block.");
+        .returns::<bitcraps_api::EscrowedSupply>(200, "The supply after the latest finalized block.");
     let keys =
         format!("Up to {} public keys or addresses, separated by commas.", super::LABEL_KEYS);
     api.get("/v1/labels", "getLabels", "Get the labels of accounts")
@@ -179,10 +181,10 @@ fn describe_chain(api: &mut Description) {
 
 fn describe_tables(api: &mut Description) {
     api.get("/v1/tables", "listTables", "List the open tables")
-        .returns::<Vec<super::HostedSummary>>(200, "The open tables.");
+        .returns::<Vec<bitcraps_api::HostedSummary>>(200, "The open tables.");
     api.get("/v1/tables/{table}", "getTable", "Get a table")
         .table()
-        .returns::<super::HostedTable>(200, "The table.");
+        .returns::<bitcraps_api::HostedTable>(200, "The table.");
     api.get("/v1/tables/{table}/odds", "getOdds", "Get the limits and odds of a table's bets")
         .table()
         .returns::<Vec<OddsView>>(200, "One entry per bet that the table offers.");
@@ -210,10 +212,10 @@ fn describe_games(api: &mut Description) {
     let found = "The games. A light node finds only those of its own account, of validators and of \
                  the owners of open tables.";
     api.get("/v1/games", "listGames", "List the hosted games")
-        .returns::<Vec<super::GameSummary>>(200, found);
+        .returns::<Vec<bitcraps_api::GameSummary>>(200, found);
     api.get("/v1/games/{host}", "getGame", "Get a game with its requests and standings")
         .account("path", "host", "The host.")
-        .returns::<super::GameView>(200, "The game.");
+        .returns::<bitcraps_api::GameView>(200, "The game.");
     api.post("/v1/night", "changeNight", "Set the goal, the re-buys or the bots, or play again")
         .body::<super::NightRequest>()
         .returns::<super::NightSettings>(200, "The settings, once the request has taken effect.");
@@ -227,7 +229,10 @@ fn describe_page(api: &mut Description) {
         .returns::<super::KeyCopiesView>(200, "The new state.");
     api.post("/v1/key-returns", "returnKey", "Return a player's key to the page that shows a code")
         .body::<super::KeyReturnRequest>()
-        .returns::<super::PersonView>(200, "The player, whose page can now collect the key.");
+        .returns::<bitcraps_api::PersonView>(
+            200,
+            "The player, whose page can now collect the key.",
+        );
     api.post("/v1/host-links", "createHostLink", "Get the private link to the host's tools")
         .body::<super::HostLinkRequest>()
         .returns::<super::HostLinkView>(200, "The link.");
@@ -259,14 +264,14 @@ fn describe_chat(api: &mut Description) {
         .returns::<ChatView>(200, "The message was accepted.");
     api.get("/v1/tables/{table}/chat", "getTableChat", "Get a table's recent messages")
         .table()
-        .returns::<super::LinesView>(200, "The messages.");
+        .returns::<bitcraps_api::LinesView>(200, "The messages.");
     api.get(
         "/v1/peers/{peer}/chat",
         "getPeerChat",
         "Get the recent messages exchanged with a peer",
     )
     .account("path", "peer", "The peer.")
-    .returns::<super::LinesView>(200, "The messages.");
+    .returns::<bitcraps_api::LinesView>(200, "The messages.");
 }
 
 fn describe_membership(api: &mut Description) {
@@ -280,7 +285,7 @@ fn describe_membership(api: &mut Description) {
         "Create or renew the link to this node's game; omitted terms keep their current values",
     )
     .idempotent()
-    .body::<super::GroupInvitationRequest>()
+    .body::<bitcraps_api::group::GroupInvitationRequest>()
     .returns::<super::InvitationWithCode>(200, "The invitation, once it is final.");
     let keys = json!({ "anyOf": [api.schema::<NewKeyView>(), api.schema::<RotationView>()] });
     api.post("/v1/rotations", "rotateKey", "Propose or approve a new key for a private network")

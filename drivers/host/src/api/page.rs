@@ -1,8 +1,9 @@
 //! The requests and responses that concern a node's web page: key copies and the host's tools.
 
+use bitcraps_api::{GameInvitationView, GameView, PersonView, RankView};
 use serde::{Deserialize, Serialize};
 
-use super::{GameInvitationView, GameView, NightRequest, NightSettings, PersonView, RankView};
+use super::{NightRequest, NightSettings};
 
 /// The copies that a node keeps of its web players' keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,6 +6,7 @@ use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use bitcraps_api::{CauseCode, Code, Outcome, RequestError};
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::files;
@@ -13,7 +14,6 @@ use bitcraps_store::history::{History, Played};
 use serde::{Deserialize, Serialize};
 
 use super::hub::Hub;
-use super::{CauseCode, Code, Outcome, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The chips that a plugin may still lose.

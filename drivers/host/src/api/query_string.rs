@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
-use super::RequestError;
+use bitcraps_api::RequestError;
 
 /// The parameters of one request.
 pub(super) struct Query<'a> {

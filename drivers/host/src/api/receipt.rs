@@ -1,5 +1,6 @@
 //! Finds the data for a roll's receipt, in the node's cache of recent rolls or in its blocks.
 
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::chain::{Genesis, State, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::node::Node;
@@ -8,7 +9,6 @@ use bitcraps_store::history::{Coverage, NoBlocks};
 
 use super::blocking::spawn_blocking;
 use super::reads::reader::Reader;
-use super::{CauseCode, Code, RequestError};
 
 /// The status of a roll that is not cached, as inferred from the current state.
 enum RollStatus {

@@ -5,15 +5,14 @@
 
 use std::net::IpAddr;
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 
-use super::{
-    Consistency, Follow, Guest, HistoryCursor, HistoryQuery, IdempotencyKey, Probe, RequestError,
-};
+use super::{Consistency, Follow, Guest, HistoryCursor, HistoryQuery, IdempotencyKey, Probe};
 
 /// A parsed API request, without its body. [`parse`](Self::parse) routes one, and
 /// [`Service::serve`](super::Service::serve) handles it.

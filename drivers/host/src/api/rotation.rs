@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use bitcraps_api::Names;
 use bitcraps_api::names::Directory;
+use bitcraps_api::{CauseCode, Code, Names, RequestError, RotationRequest, RotationView};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Chain, Genesis};
 use bitcraps_protocol::event::{Command, CommandError, Label, Position};
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
 use super::invite::Inviter;
-use super::{Answer, CauseCode, Code, RequestError, RotationRequest, RotationView, ask};
+use super::{Answer, ask};
 use crate::runtime::Handle;
 
 /// The maximum length of each list in a response. A player can create any number of accounts.

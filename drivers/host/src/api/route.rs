@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bitcraps_api::{CauseCode, Code, RequestError, names, parse_peer};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::Room;
@@ -10,13 +11,8 @@ use bitcraps_protocol::identity::PeerId;
 use percent_encoding::percent_decode_str;
 
 use super::answer::Answer;
-#[expect(deprecated, reason = "released paths")]
-pub use super::compat::route::{Route, body_broken, body_too_long, body_too_slow};
 use super::query_string::{Query, with_plus};
-use super::{
-    After, ApiRequest, CauseCode, Code, Consistency, Follow, HistoryQuery, LABEL_KEYS, Probe,
-    RequestError, names, parse_peer,
-};
+use super::{After, ApiRequest, Consistency, Follow, HistoryQuery, LABEL_KEYS, Probe};
 
 /// The maximum number of streams, and of long waits, per listener; see
 /// [`Connections`](super::Connections).

@@ -1,7 +1,6 @@
 //! Handles the API requests of one running node, with runtime-independent futures.
 
 mod changes;
-mod compat;
 mod consistent;
 mod context;
 mod current;
@@ -22,11 +21,13 @@ use std::pin::pin;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bitcraps_api::{CauseCode, Code, ConditionView, Outcome, PluginView, RequestError};
 use bitcraps_protocol::node::Status;
 use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
 use self::context::Context;
+use super::Consistency;
 use super::answer::{Answer, ApiResponse, Body, ErrorBody};
 use super::application::Application;
 use super::group_link::GroupLink;
@@ -46,9 +47,6 @@ use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, no_path};
 use super::submitter::Submitter;
 use super::timeline::keeper::Timekeeper;
-use super::{
-    CauseCode, Code, ConditionView, Consistency, IdempotencyKey, Outcome, PluginView, RequestError,
-};
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::time::{Duration, Instant};
 
-use bitcraps_api::event;
+use bitcraps_api::{CauseCode, Code, RequestError, StatusView, TableSummary, event};
 use bitcraps_store::history::{History, HistoryError, Past, PastItem, lower_thread_priority};
 use bytes::Bytes;
 use serde::Serialize;
@@ -14,7 +14,6 @@ use super::answer::json;
 use super::blocking::spawn_blocking;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::labels::Labeller;
-use super::{CauseCode, Code, RequestError, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
 /// The number of blocks replayed per batch.

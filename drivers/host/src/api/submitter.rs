@@ -13,6 +13,7 @@ use std::task::{Context, Wake, Waker};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
+use bitcraps_api::{CauseCode, Code, Effect, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
@@ -24,7 +25,7 @@ use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey, Stored}
 use super::purse::Reserved;
 use super::reads::barrier::{self, pending_roll};
 use super::route::WAIT;
-use super::{CauseCode, Code, Effect, Hub, InvitationView, Outcome, RequestError, inclusion};
+use super::{Hub, InvitationView, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, StdArc, lock};

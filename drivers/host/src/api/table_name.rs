@@ -1,6 +1,6 @@
 //! Looks up a table by name.
 
-use super::TableSummary;
+use bitcraps_api::TableSummary;
 
 /// The minimum Jaro-Winkler similarity for suggesting a name.
 const MIN_SIMILARITY: f64 = 0.8;

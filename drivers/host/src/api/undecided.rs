@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use bitcraps_api::{Effect, Outcome, Outcomes, UndecidedView};
 use bitcraps_protocol::chain::TransactionId;
-
-use super::{Effect, Outcome, Outcomes, UndecidedView};
 
 /// The most that are counted. Further ones are left out.
 const CAPACITY: usize = 4096;

@@ -1,6 +1,6 @@
 //! Refuses a betting time that is probably in seconds.
 
-use super::RequestError;
+use bitcraps_api::RequestError;
 
 /// The shortest betting time of a new table, other than none. A smaller number is more likely to be
 /// meant in seconds than for programs.

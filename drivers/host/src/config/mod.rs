@@ -43,9 +43,6 @@ pub use security::Security;
 pub use settings::flags;
 pub use settings::{RawSettings, Settings};
 
-#[allow(deprecated, reason = "the released paths stay")]
-pub use crate::compat::settings::{Config, Flags, Layer, Loaded, explain, load, mesh_policy};
-
 /// The default listen address for peers.
 pub const DEFAULT_LISTEN: &str = "0.0.0.0:7711";
 /// The address of the web page with `web = "on"`.

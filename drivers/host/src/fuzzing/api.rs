@@ -3,19 +3,20 @@
 use std::fmt::Debug;
 
 use bitcraps_api::ticket::Invitation;
+use bitcraps_api::{
+    AccountView, ChatRequest, EventView, HeaderView, InvitationRequest, LinesView, OddsView,
+    OperationRequest, ReceiptView, RequestError, RotationRequest, StatusView, TableView,
+    TransactionRequest, TransactionView,
+};
 use bitcraps_practice::hands;
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::wire::{decode, encode};
-
-use crate::api::{
-    self, AccountView, BlocksView, ChatRequest, EventView, HeaderView, InvitationRequest,
-    InvitationView, LinesView, OddsView, OperationRequest, ReceiptView, RequestError,
-    RotationRequest, StatusView, TableView, TransactionRequest, TransactionView,
-};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::api::{BlocksView, InvitationView};
 
 /// The kinds of input, chosen by the first byte.
 const KINDS: [fn(&[u8]); 20] = [
@@ -104,8 +105,8 @@ fn text(bytes: &[u8]) {
         let again = ticket.to_string().parse::<Invitation>();
         assert_eq!(again.ok().map(|it| it.to_string()), Some(ticket.to_string()));
     }
-    if let Ok(peer) = api::parse_peer(text) {
-        assert_eq!(api::parse_peer(&peer.to_string()).ok(), Some(peer));
+    if let Ok(peer) = bitcraps_api::parse_peer(text) {
+        assert_eq!(bitcraps_api::parse_peer(&peer.to_string()).ok(), Some(peer));
     }
 }
 

@@ -6,10 +6,9 @@
 use std::pin::pin;
 use std::time::Duration;
 
-pub use bitcraps_api::group::{ClaimReport, ClaimState};
-use bitcraps_api::group::{Claimant, MAX_REFUSALS, Step};
-use bitcraps_api::proofs;
+use bitcraps_api::group::{ClaimReport, ClaimState, Claimant, MAX_REFUSALS, Step};
 use bitcraps_api::ticket::GroupPass;
+use bitcraps_api::{Cause, Code, Outcome, RequestError, proofs};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::chain::game::{Game, GameRejection};
@@ -18,7 +17,7 @@ use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::redeem::ClaimError;
-use crate::api::{Cause, Code, Hub, Outcome, RequestError, Service, ask};
+use crate::api::{Hub, Service, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 

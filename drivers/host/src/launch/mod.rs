@@ -20,8 +20,6 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Passphrase};
 
 use self::preflight::{Purpose, Report};
-#[allow(deprecated, reason = "the released paths stay")]
-pub use crate::compat::settings::{choose_port, mesh_policy};
 use crate::config::{Options, Security, Settings, Source, Sourced};
 use crate::observe::audit;
 use crate::observe::audit::{Auditor, Waiting};

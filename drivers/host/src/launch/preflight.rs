@@ -15,12 +15,10 @@ use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
 use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
 use bitcraps_store::lock::Lock;
 use bitcraps_store::rescue::{Move, privacy_problem};
-pub use bitcraps_store::role::Role;
+use bitcraps_store::role::Role;
 use bitcraps_store::{access, mount};
 
 use super::{LaunchError, audit_error, options, security_error};
-#[allow(deprecated, reason = "the released path stays")]
-pub use crate::compat::settings::role;
 use crate::config::Settings;
 use crate::net::tcp::Addresses;
 use crate::observe::audit;

@@ -1,12 +1,11 @@
 //! Redeems an invitation: the ticket's one-time key transfers its whole balance to this node's
 //! account. The first claim wins.
 
-mod compat;
-
 use std::pin::pin;
 use std::time::Duration;
 
 use bitcraps_api::ticket::Voucher;
+use bitcraps_api::{Code, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Body, Operation, Transaction};
 use bitcraps_protocol::event::Command;
@@ -14,9 +13,8 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
-#[doc(hidden)]
-pub use self::compat::*;
-use crate::api::{self, Code, Hub, Outcome, RequestError, ask};
+use crate::api;
+use crate::api::{Hub, ask};
 use crate::runtime::Handle;
 
 /// The interval for polling the chain.

@@ -16,7 +16,7 @@ use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::light::Follower;
 use bitcraps_store::data_dir::layout::{self, Scope};
 use bitcraps_store::data_dir::{DataDir, DataDirError, write_whole};
-pub use bitcraps_store::history::LastFinal;
+use bitcraps_store::history::LastFinal;
 use bitcraps_store::history::{self, HistoryError};
 use bitcraps_store::{files, journal};
 

@@ -11,8 +11,8 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::inbox::{CREDIT_FRAMES, Dialer, Inbox, Input, LinkUp, Taken};
-use bitcraps_host::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of, frame};
+use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of, frame};
+use bitcraps_host::runtime::inbox::{CREDIT_FRAMES, Dialer, Inbox, Input, LinkUp, Taken};
 use bitcraps_host::{LinkSink, Links};
 use bitcraps_protocol::event::{CloseReason, Direction, Event, LinkId};
 use bytes::Bytes;

@@ -100,7 +100,7 @@ fn nonce(sender: Sender, number: u32) -> Nonce {
 mod tests {
     use std::pin::Pin;
 
-    use bitcraps_host::gateway::RelayKey;
+    use bitcraps_api::gateway::RelayKey;
     use bytes::Bytes;
     use iroh::SecretKey;
     use tokio::sync::Semaphore;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use bitcraps_host::gateway::PAGE_TRANSPORT;
+use bitcraps_api::gateway::PAGE_TRANSPORT;
 use bitcraps_host::net::tcp::{Limits, OUTGOING_FRAMES, RateLimiter, Sink};
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};

@@ -11,7 +11,6 @@ mod activity;
 mod backend;
 mod books;
 mod buffer;
-mod compat;
 mod entry;
 mod error;
 mod indexing;

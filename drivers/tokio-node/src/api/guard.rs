@@ -5,8 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::path::Path;
 
-use bitcraps_host::api::{CauseCode, Code, RequestError};
-use bitcraps_host::user_file;
+use bitcraps_api::{CauseCode, Code, RequestError, user_file};
 use bitcraps_protocol::wire::Hash;
 use data_encoding::HEXLOWER;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderName, ORIGIN};
@@ -22,7 +21,7 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
         let mut secret = [0; TOKEN_BYTES];
         getrandom::fill(&mut secret).map_err(io::Error::other)?;
         // A partial token would prevent every later start.
-        bitcraps_host::files::create_whole(path, HEXLOWER.encode(&secret).as_bytes())?;
+        bitcraps_store::files::create_whole(path, HEXLOWER.encode(&secret).as_bytes())?;
     }
     let token = user_file::read_text(path, 1024).map_err(|error| error.cause)?;
     let token = token.trim();

@@ -1,4 +1,4 @@
-//! The local HTTP API of a node, and its request and response types.
+//! The local HTTP API of a node.
 //!
 //! The API is served on a Unix socket in the data directory, which only its owner can open, and
 //! optionally on a loopback address, where clients must send the token in [`TOKEN_NAME`].
@@ -19,28 +19,9 @@ use std::{io, thread};
 
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::CONNECTIONS;
-pub use bitcraps_host::api::{
-    AccountView, AwayView, BanView, BetView, BlockView, BlocksView, Cause, ChatRequest, ChatView,
-    CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
-    ErrorBody, EventView, GatewayProblem, GatewayView, HandLine, HeaderView, HealthView,
-    HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest, InvitationView, LedgerView,
-    LineView, LinesView, MemberView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, Path,
-    PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView, ReceiptView, RelayView,
-    ResultView, RolledView, RotationRequest, RotationView, SeatView, SessionView, Share,
-    SnapshotView, StandingView, StatusView, SupplyView, TableSummary, TableView,
-    TransactionRequest, TransactionState, TransactionView, TrustView, UnreachableView,
-};
-pub use bitcraps_host::api::{
-    ActivityEvent, ActivityView, AdapterView, BlockStamp, BluetoothView, Consistency,
-    EscrowedSupply, HistoryCursor, HistoryPageView, HostedSummary, HostedTable, HostingView,
-    NearbyNodeView,
-};
-pub use bitcraps_host::api::{CauseCode, Effect, RequestError};
-#[expect(deprecated, reason = "released paths")]
-pub use bitcraps_host::api::{Failure, FailureBody};
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
-use bitcraps_host::audit::Auditor;
-use bitcraps_host::data_dir::{DataDir, write_whole};
+use bitcraps_host::observe::audit::Auditor;
+use bitcraps_store::data_dir::{DataDir, write_whole};
 use tokio::sync::watch;
 
 pub(crate) use self::guard::{host_name, is_loopback};
@@ -171,7 +152,7 @@ impl Api {
     ) -> Result<(), ApiError> {
         let path = directory.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
-        bitcraps_host::files::create_subdirectory(directory).map_err(at)?;
+        bitcraps_store::files::create_subdirectory(directory).map_err(at)?;
         let socket = LocalListener::open(&path);
         let plugin = Arc::new(ThrottledPlugin::new(guest.clone()));
         let service = Arc::clone(&self.service);

@@ -5,13 +5,14 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use bitcraps_api::RequestError;
 use bitcraps_host::api::route::{
     BODY_BYTES, BODY_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body, slow_body,
     truncated_body,
 };
 use bitcraps_host::api::{
     ActiveRequest, Answer, ApiResponse, Body, Call, Caller, Connection, Head, Header, Lines,
-    RequestError, Service,
+    Service,
 };
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;

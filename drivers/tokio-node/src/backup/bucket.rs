@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use bitcraps_host::backup::{
+use bitcraps_store::backup::{
     ATTACHMENT_EXTENSION, BackupError, Found, HEADER_BYTES, Header, Target, Unfinished,
     attachment_name, is_listed, orphaned_attachments,
 };

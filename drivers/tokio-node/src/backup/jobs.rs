@@ -4,23 +4,24 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bitcraps_host::backup::location::{Concern, Location};
-use bitcraps_host::backup::{Directory, Run, Schedule};
+use bitcraps_host::Handle;
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::DataDir;
-use bitcraps_host::exit::sentence;
-use bitcraps_host::rescue::is_game;
-use bitcraps_host::{Handle, journal};
+use bitcraps_host::launch::exit::sentence;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::night::{NightId, Terms};
 use bitcraps_protocol::node::Node;
+use bitcraps_store::backup::location::{Concern, Location};
+use bitcraps_store::backup::{Backup, Directory, Run, Schedule, Target};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal;
+use bitcraps_store::rescue::is_game;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::target::{self, OPEN_ADVICE};
-use super::{Backup, Source, Target, chain_of, unix_seconds};
+use super::{Source, chain_of, unix_seconds};
 use crate::task::blocking;
 
 /// A failed backup is retried after this multiple of the time that it took, so that a disk that

@@ -12,12 +12,9 @@ pub(crate) mod watch;
 use std::error::Error;
 use std::path::PathBuf;
 
-use bitcraps_host::backup::Subject;
-pub use bitcraps_host::backup::{
-    Backup, BackupError, EVERY, KEPT_DAYS, Target, UNFINISHED_HOURS, Unusable, Verified, verify,
-};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
+use bitcraps_store::backup::Subject;
 
 #[doc(hidden)]
 pub use self::jobs::{Backups, FINAL_TIMEOUT, FinalBackup};
@@ -45,7 +42,7 @@ impl Source {
 
 /// Returns the current time in seconds since the Unix epoch.
 pub fn unix_seconds() -> u64 {
-    bitcraps_host::clock::unix_ms() / 1000
+    bitcraps_host::sys::clock::unix_ms() / 1000
 }
 
 /// Returns the time `hours` ago, in seconds since the Unix epoch.

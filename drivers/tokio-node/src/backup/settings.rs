@@ -1,13 +1,12 @@
 //! The endpoint and credentials of an S3-compatible store, from the standard `AWS_…` variables or
 //! from `s3.toml` in the data directory, which only its owner may read.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use bitcraps_host::parse_error::describe;
-use bitcraps_host::secret::exposed;
-use bitcraps_host::user_file;
+use bitcraps_api::parse_error::describe;
+use bitcraps_api::user_file;
+use bitcraps_store::secret::exposed;
 use serde::Deserialize;
 
 use super::target::TargetError;

@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_host::backup::Directory;
-pub use bitcraps_host::backup::Target;
 use bitcraps_host::config::{Settings, Source};
+use bitcraps_store::backup::{Directory, Target};
 
 pub(super) const S3_SCHEME: &str = "s3://";
 /// The suggested fix for a remembered target that cannot be opened.
@@ -45,7 +44,7 @@ pub enum TargetError {
     /// The credentials file is readable by other users.
     #[error(
         "{path} is readable by other users (mode {mode:o}); if nobody has read it, {remedy}",
-        remedy = bitcraps_host::secret::remedy(.path),
+        remedy = bitcraps_store::secret::remedy(.path),
         path = .path.display()
     )]
     Exposed {

@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use bitcraps_host::Handle;
-use bitcraps_host::backup::location::{self, Concern, Location};
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::DataDir;
-use bitcraps_host::rescue::remember_target;
+use bitcraps_store::backup::location;
+use bitcraps_store::backup::location::{Concern, Location};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::rescue::remember_target;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};

@@ -3,11 +3,12 @@
 use std::io;
 use std::path::Path;
 
+use bitcraps_api::GatewayProblem;
+use bitcraps_api::gateway::{Gateway, IrohEndpoint};
 use bitcraps_host::Links;
-use bitcraps_host::api::GatewayProblem;
-use bitcraps_host::gateway::{Gateway, IrohEndpoint};
+use bitcraps_host::net::via::Via;
 
-use super::{InternetConfig, InternetError, Via};
+use super::{InternetConfig, InternetError};
 
 /// A byte stream to a peer; never created in this build.
 pub type Stream = tokio::io::Empty;

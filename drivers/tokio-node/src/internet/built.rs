@@ -4,9 +4,10 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use bitcraps_host::api::GatewayProblem;
-use bitcraps_host::gateway::{Gateway, IROH_TRANSPORT, IrohEndpoint};
+use bitcraps_api::GatewayProblem;
+use bitcraps_api::gateway::{Gateway, IROH_TRANSPORT, IrohEndpoint};
 use bitcraps_host::net::tcp::{Limits, REMIND};
+use bitcraps_host::net::via::Via;
 use bitcraps_host::{LinkInbound, Links};
 pub use bitcraps_iroh::Stream;
 use bitcraps_iroh::{Client, Iroh, IrohConfig, Keys};
@@ -15,7 +16,7 @@ use tokio::runtime::Handle as Runtime;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::sleep;
 
-use super::{InternetConfig, InternetError, Via};
+use super::{InternetConfig, InternetError};
 use crate::tcp::{serve_halves, until};
 
 /// The iroh links of one node. Dropping it closes them all.

@@ -9,13 +9,13 @@ mod built;
 
 use std::io;
 
+use bitcraps_api::gateway::{IROH_TRANSPORT, IrohEndpoint};
 use bitcraps_host::Links;
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::{DataDir, DataDirError};
-use bitcraps_host::gateway::{IROH_TRANSPORT, IrohEndpoint};
 use bitcraps_host::net::tcp::Limits;
-pub use bitcraps_host::net::via::Via;
+use bitcraps_host::net::via::Via;
 use bitcraps_protocol::identity::{Keypair, NetworkId};
+use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 #[cfg(not(feature = "internet"))]
 use self::absent as imp;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bitcraps_host::api::EventId;
-use bitcraps_host::clock::unix_ms;
+use bitcraps_host::sys::clock::unix_ms;
 use tokio::io::{
     AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
 };
@@ -92,7 +92,7 @@ impl Supervisor {
     }
 
     fn start(&self) -> io::Result<ProcessGroup> {
-        bitcraps_host::files::create_subdirectory(&self.directory)?;
+        bitcraps_store::files::create_subdirectory(&self.directory)?;
         // A relative path would be resolved again after the change of directory.
         let directory = std::path::absolute(&self.directory)?;
         let mut command = Command::new(match cfg!(windows) {
@@ -155,7 +155,7 @@ async fn log(stream: impl AsyncRead + Unpin, plugin: String, last: Arc<Mutex<Str
             Ok(_) => {}
         }
         let text = String::from_utf8_lossy(&line);
-        let text = bitcraps_host::user_text::line(text.trim_end());
+        let text = bitcraps_api::user_text::line(text.trim_end());
         if text.is_empty() {
             continue;
         }

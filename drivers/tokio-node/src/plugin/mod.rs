@@ -8,18 +8,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use bitcraps_api::PluginView;
 use bitcraps_host::Handle;
-use bitcraps_host::api::{EventId, Guest, PluginView, Service};
-use bitcraps_host::clock::unix_ms;
+use bitcraps_host::api::{EventId, Guest, Service};
 use bitcraps_host::config::{Plugin, Settings};
+use bitcraps_host::sys::clock::unix_ms;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::child::Ended;
 use crate::api::{Api, ApiError};
-#[allow(deprecated, reason = "the released path stays")]
-pub use crate::compat::missing;
 use crate::sys::{DEFAULT_PATH, check_executable, executables};
 
 /// The plugins' parent directory within the data directory.

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_api::ticket::RoutedTicket;
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_btleplug::join::{Credential, Found, JoinError, Search, find};
 use bitcraps_btleplug::system::System;
-use bitcraps_host::api::{CauseCode, Code, RadioCode, RadioOffer, RequestError, Service};
+use bitcraps_host::api::{RadioCode, RadioOffer, Service};
 use bitcraps_host::config::Settings;
-use bitcraps_host::ticket::RoutedTicket;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::rng::Rng;

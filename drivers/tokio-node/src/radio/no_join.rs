@@ -1,8 +1,9 @@
 //! Replaces `join.rs` in a build without Bluetooth.
 
-use bitcraps_host::api::{RadioCode, RequestError};
+use bitcraps_api::RequestError;
+use bitcraps_api::ticket::RoutedTicket;
+use bitcraps_host::api::RadioCode;
 use bitcraps_host::config::Settings;
-use bitcraps_host::ticket::RoutedTicket;
 use bitcraps_protocol::chain::Genesis;
 
 use super::RadioError;

@@ -8,16 +8,17 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bitcraps_host::Identity;
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::DataDir;
-use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::LaunchError;
+use bitcraps_host::net::tcp::Limits;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::identity::Passphrase;
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use http_body_util::{BodyExt as _, Empty, Limited};
@@ -30,7 +31,7 @@ use tokio::time::{sleep, timeout};
 
 use super::RunError;
 use crate::task::blocking;
-use crate::tcp::{Limits, connect};
+use crate::tcp::connect;
 
 /// The HTTP path at which a node publishes its card.
 pub(crate) const PATH: &str = "/founding";

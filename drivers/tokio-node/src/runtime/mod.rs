@@ -2,37 +2,37 @@
 //! links, local API, LAN discovery and backups.
 
 mod address_changes;
-mod compat;
 mod found;
 mod monitor;
 mod preflight;
 mod web_server;
 
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
-use bitcraps_host::audit::Auditor;
+pub use bitcraps_api::group::{ClaimReport, ClaimState};
+use bitcraps_api::ticket::Ticket;
 use bitcraps_host::config::Settings;
-use bitcraps_host::data_dir::{DataDir, DataDirError};
-pub use bitcraps_host::identity::Passphrase;
-use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
 use bitcraps_host::launch::Launched;
-pub use bitcraps_host::launch::group::{ClaimReport, ClaimState, GroupClaim};
-use bitcraps_host::launch::preflight::{Purpose, Role};
+pub use bitcraps_host::launch::group::GroupClaim;
+use bitcraps_host::launch::preflight::Purpose;
+use bitcraps_host::launch::redeem::redeem_ticket;
+pub use bitcraps_host::launch::redeem::{Claim, ClaimError};
+use bitcraps_host::net::lan::Lan;
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig, public_address};
-use bitcraps_host::redeem::redeem_ticket;
-#[expect(deprecated, reason = "released paths")]
-pub use bitcraps_host::redeem::{Chips, TakeError};
-pub use bitcraps_host::redeem::{Claim, ClaimError};
-use bitcraps_host::ticket::Ticket;
-pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
+use bitcraps_host::net::via::Via;
+use bitcraps_host::observe::audit::Auditor;
+pub use bitcraps_host::{Exit, FailureKind, Handle};
 use bitcraps_host::{Host, RelayOptions};
 use bitcraps_protocol::identity::{Address, Keypair};
+pub use bitcraps_store::Identity;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+pub use bitcraps_store::identity::Passphrase;
+use bitcraps_store::role::Role;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -47,9 +47,8 @@ use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::TargetError;
 use crate::backup::watch::watch_target;
 use crate::backup::{Backups, Source};
-#[allow(deprecated, reason = "the released path stays")]
-pub use crate::compat::preflight;
-use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
+use crate::internet;
+use crate::internet::{Internet, InternetConfig, InternetError};
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
 use crate::task::blocking;

@@ -7,19 +7,19 @@ use std::path::Path;
 
 use bitcraps_host::api::SOCKET_NAME;
 use bitcraps_host::config::{Settings, Source};
-use bitcraps_host::data_dir::{DataDir, DataDirError};
-use bitcraps_host::identity::Passphrase;
-use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report, Role};
+use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report};
 use bitcraps_host::net::tcp::listen;
 use bitcraps_host::net::via::Via;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::identity::Passphrase;
+use bitcraps_store::role::Role;
 
 use super::RunError;
 use crate::api::{self, ApiError};
 use crate::backup::target::{self, OPEN_ADVICE};
-use crate::internet;
 use crate::plugin::{self, PLUGINS_DIR};
-use crate::radio;
 use crate::sys::{PORT_IN_USE, check_socket, is_foreign_to_root};
+use crate::{internet, radio};
 
 /// Checks everything that can prevent the node of `config` from starting in this `role`.
 pub fn check_start(

@@ -15,12 +15,12 @@ use std::sync::Arc;
 pub(crate) use self::connection::serve_halves;
 pub(crate) use self::connection::{deliver, throttle};
 pub(crate) use self::listener::RebindingListener;
-pub use bitcraps_host::Links;
+use bitcraps_host::Links;
 use bitcraps_host::net::tcp::{
     ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, REMIND, peer_of, race, resolve_link_local,
     unreachable,
 };
-pub use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};
+use bitcraps_host::net::tcp::{Limits, TRANSPORT, TcpConfig, endpoint_of};
 use bitcraps_protocol::event::{Direction, Endpoint};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::runtime::Handle as Runtime;

@@ -7,9 +7,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bitcraps_host::Links;
+use bitcraps_host::net::tcp::TcpConfig;
 use tokio::runtime::Runtime;
 
-use super::{Tcp, TcpConfig};
+use super::Tcp;
 
 struct Transport {
     runtime: Runtime,

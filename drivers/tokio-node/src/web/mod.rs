@@ -18,10 +18,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_api::gateway::PageEndpoint;
 use bitcraps_host::api::Service;
 use bitcraps_host::api::route::HEAD_TIMEOUT;
 use bitcraps_host::config::AddressRange;
-use bitcraps_host::gateway::PageEndpoint;
 use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, Limits};
 use bitcraps_host::{Handle, Links};
 use bitcraps_protocol::chain::Genesis;

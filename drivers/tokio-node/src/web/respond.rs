@@ -117,7 +117,7 @@ impl Site {
             return method_not_allowed();
         }
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
-        if let Some(page) = bitcraps_host::link::redirect(target) {
+        if let Some(page) = bitcraps_api::link::redirect(target) {
             return redirect(&page);
         }
         if let Some(code) = short_code(path).filter(|_| looks_nearby(headers, &host, peer)) {

@@ -7,12 +7,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use bitcraps_api::{CauseCode, Code, RequestError, user_file};
 use bitcraps_host::api::route::WAIT;
-use bitcraps_host::api::{
-    Answer, ApiRequest, Call, Caller, CauseCode, Code, RequestError, Service,
-};
+use bitcraps_host::api::{Answer, ApiRequest, Call, Caller, Service};
 use bitcraps_host::net::client::limit_key;
-use bitcraps_host::user_file;
 use bitcraps_protocol::wire::Hash;
 use hyper::Request;
 use hyper::body::Incoming;

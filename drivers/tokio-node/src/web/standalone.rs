@@ -20,7 +20,7 @@ pub fn page_response(request: &Parts) -> HttpResponse {
         return method_not_allowed();
     }
     let target = request.uri.path_and_query().map_or("", |target| target.as_str());
-    if let Some(page) = bitcraps_host::link::redirect(target) {
+    if let Some(page) = bitcraps_api::link::redirect(target) {
         return redirect(&page);
     }
     let Some(file) = files::find(request.uri.path()) else {

@@ -3,7 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
-use bitcraps_host::api::{Effect, ErrorBody, RequestError};
+use bitcraps_api::{Effect, RequestError};
+use bitcraps_host::api::ErrorBody;
 use bitcraps_host::sys::path_argument;
 
 /// An error from a [`Client`](super::Client) request.
@@ -72,5 +73,5 @@ pub(super) fn failure(answer: &[u8]) -> ClientError {
 }
 
 pub(super) fn broken(error: impl std::fmt::Display) -> ClientError {
-    ClientError::Broken(bitcraps_host::parse_error::describe(&error))
+    ClientError::Broken(bitcraps_api::parse_error::describe(&error))
 }

@@ -2,7 +2,8 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bitcraps_host::api::{ApiRequest, BlockStamp, CauseCode, Code, Consistency, RequestError};
+use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_host::api::{ApiRequest, BlockStamp, Consistency};
 use hyper::{Method, Response, StatusCode};
 
 use super::Client;

@@ -1,6 +1,6 @@
 //! Responses that are streamed line by line, such as events.
 
-use bitcraps_host::api::{Cause, EventLine, EventView};
+use bitcraps_api::{Cause, EventLine, EventView};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use hyper::Method;

@@ -17,7 +17,7 @@ pub(crate) fn variables() -> impl Iterator<Item = (String, String)> {
 /// Returns the wall-clock time, for the genesis.
 pub(crate) fn now() -> BlockTime {
     // A clock before 1970 is wrong anyway; consensus will correct it.
-    BlockTime(bitcraps_host::clock::unix_ms())
+    BlockTime(bitcraps_host::sys::clock::unix_ms())
 }
 
 /// Returns a random number generator seeded by the operating system.

@@ -2,14 +2,16 @@
 
 use std::process::ExitCode;
 
-use bitcraps_host::api::{Cause, CauseCode, Code, Effect, ErrorBody, RequestError};
-use bitcraps_host::exit::{self, DISK, DISK_FULL, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
-pub(crate) use bitcraps_host::exit::{Stopped, Usage};
+use bitcraps_api::{Cause, CauseCode, Code, Effect, RequestError};
+use bitcraps_host::api::ErrorBody;
+use bitcraps_host::launch::exit;
+use bitcraps_host::launch::exit::{DISK, DISK_FULL, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
+pub(crate) use bitcraps_host::launch::exit::{Stopped, Usage};
+use bitcraps_store::backup::Unusable;
 use bitcraps_tokio::api_client::ClientError;
-use bitcraps_tokio::backup::Unusable;
-use bitcraps_tokio::backup::target::TargetError;
-use bitcraps_tokio::fetch::FetchError;
-use bitcraps_tokio::runtime::RunError;
+use bitcraps_tokio_node::backup::target::TargetError;
+use bitcraps_tokio_node::fetch::FetchError;
+use bitcraps_tokio_node::runtime::RunError;
 
 use super::output::{Output, aside};
 

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use bitcraps_host::user_file;
+use bitcraps_api::house::{BadField, House};
+use bitcraps_api::user_file;
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::house::{BadField, House};
 
 use super::args::HouseOptions;
 use super::exit::Usage;

@@ -3,10 +3,10 @@
 use std::io::{self, IsTerminal as _};
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::Identity;
-use bitcraps_host::identity::{IdentityError, Passphrase, given_passphrase, read_passphrase};
 use bitcraps_protocol::identity::ProofOfWork;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::identity::{IdentityError, Passphrase, given_passphrase, read_passphrase};
 use zeroize::Zeroizing;
 
 use super::args::NewPassphrase;
@@ -72,7 +72,7 @@ pub(crate) fn load_or_create(
     Identity::load_or_create(data_dir.directory(), ProofOfWork::DEFAULT_BITS, passphrase)
 }
 
-pub(crate) fn outside(data_dir: &DataDir) -> anyhow::Result<bitcraps_host::identity::Outside> {
+pub(crate) fn outside(data_dir: &DataDir) -> anyhow::Result<bitcraps_store::identity::Outside> {
     Identity::outside(data_dir.directory())?.ok_or_else(|| no_identity(data_dir).into())
 }
 

@@ -42,12 +42,12 @@ use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
 use bitcraps_host::api::Consistency;
-use bitcraps_host::log;
+use bitcraps_host::config::{LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_host::net::tcp::wait_for_addresses;
+use bitcraps_host::observe::log;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::{LoadedSettings, Overrides, Problems, Settings};
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::RunError;
+use bitcraps_tokio_node::runtime::RunError;
 
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};

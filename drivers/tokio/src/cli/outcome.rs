@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::{
+use bitcraps_api::{
     CauseCode, Code, Effect, OperationRequest, PlayedView, RequestError, TransactionState,
     TransactionView,
 };

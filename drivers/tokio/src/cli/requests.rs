@@ -1,7 +1,7 @@
 //! Helpers for the requests that the program sends on its own, without printing their results.
 
 use anyhow::bail;
-use bitcraps_host::api::{CauseCode, Code, OperationRequest, RequestError, TransactionState};
+use bitcraps_api::{CauseCode, Code, OperationRequest, RequestError, TransactionState};
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use super::exit::refusal;

@@ -4,12 +4,11 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{
-    CauseCode, OperationRequest, PlayedView, Timeline, TransactionState, TransactionView,
-};
+use bitcraps_api::{CauseCode, OperationRequest, PlayedView, TransactionState, TransactionView};
+use bitcraps_host::api::Timeline;
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 

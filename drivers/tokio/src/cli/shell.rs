@@ -6,8 +6,8 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use bitcraps_host::rescue;
 use bitcraps_protocol::time::BlockTime;
+use bitcraps_store::rescue;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 

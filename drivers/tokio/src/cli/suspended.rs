@@ -6,8 +6,8 @@ use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
-use bitcraps_host::lock::{Lock, LockError};
-use bitcraps_host::user_file;
+use bitcraps_api::user_file;
+use bitcraps_store::lock::{Lock, LockError};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 

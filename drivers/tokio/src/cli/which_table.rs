@@ -5,7 +5,8 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use anyhow::bail;
-use bitcraps_host::api::{CauseCode, Code, HostedTable, RequestError, TableSummary, table_named};
+use bitcraps_api::{CauseCode, Code, HostedTable, RequestError, TableSummary};
+use bitcraps_host::api::table_named;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use super::args::TableNames;

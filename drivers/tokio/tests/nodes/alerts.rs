@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use serde_json::Value;
 
 use crate::cli::{BITCRAPS, answer};

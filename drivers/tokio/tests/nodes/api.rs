@@ -4,16 +4,17 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use bitcraps_host::Exit;
-use bitcraps_host::api::{
+use bitcraps_api::ticket::Ticket;
+use bitcraps_api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
     TransactionView,
 };
+use bitcraps_host::Exit;
+use bitcraps_host::launch::redeem::Claim;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::runtime::{Claim, Running};
-use bitcraps_tokio::ticket::Ticket;
+use bitcraps_tokio_node::runtime::Running;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpStream, UnixStream};
@@ -230,19 +231,13 @@ async fn a_ticket_carries_chips_that_only_the_first_reader_gets() {
     let record = std::fs::read_to_string(node.data_dir.join("invitations")).unwrap();
     assert_eq!(record, format!("{}\n", invitation.ticket));
 
-    let home = bitcraps_tokio::data_dir::DataDir::new(&node.data_dir);
+    let home = bitcraps_store::data_dir::DataDir::new(&node.data_dir);
     home.accept(&ticket).unwrap();
     let taken = in_time(node.running.redeem_ticket()).await.unwrap().unwrap();
     assert_eq!(taken, Claim::Received(100));
     assert_eq!(node.running.redeem_ticket().await.unwrap(), Claim::None);
     home.accept(&ticket).unwrap();
     assert_eq!(node.running.redeem_ticket().await.unwrap(), Claim::ReceivedBefore(100));
-    home.accept(&ticket).unwrap();
-    #[expect(deprecated, reason = "it must keep working")]
-    {
-        use bitcraps_tokio::runtime::Chips;
-        assert_eq!(node.running.take_chips().await.unwrap(), Chips::TakenBefore);
-    }
     node.is_well().await;
     node.running.stop().await;
 }

@@ -12,7 +12,7 @@ use std::process::{Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use bitcraps_host::backup::HEADER_BYTES;
+use bitcraps_store::backup::HEADER_BYTES;
 use serde_json::{Value, json};
 
 use crate::cli::blocking::{command, json_of};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_host::api::{CauseCode, OperationRequest};
+use bitcraps_api::{CauseCode, OperationRequest};
 use serde_json::{Value, json};
 
 use crate::api::Node;
@@ -69,21 +69,6 @@ async fn errors_of_the_command_line_itself_have_a_cause() {
         let expected = (Some(exit), &json!(code), &json!({ "code": cause }));
         assert_eq!((found, &error["code"], &error["cause"]), expected, "{line}");
     }
-}
-
-#[tokio::test]
-#[expect(deprecated, reason = "programs that use it must keep working")]
-async fn released_client_reports_the_code_and_the_message() {
-    use bitcraps_tokio::api::{Code, Failure};
-    use bitcraps_tokio::client::{Client, ClientError};
-
-    let node = Node::start().await;
-    let client = Client::new(&node.data_dir);
-    assert_eq!(client.tables().await.unwrap(), []);
-    let Err(ClientError::Refused(failure)) = client.table(9).await else { panic!("not refused") };
-    assert_eq!(failure, Failure::new(Code::NotFound, "there is no open table 9"));
-    let nowhere = Client::new(&node.data_dir.join("nowhere"));
-    assert!(matches!(nowhere.status().await, Err(ClientError::Unreachable { .. })));
 }
 
 #[test]

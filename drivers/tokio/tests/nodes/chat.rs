@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::process::Stdio;
 
+use bitcraps_api::{EventView, LineView, OperationRequest};
+use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
+use tokio::process::ChildStdout;
+
 use crate::cli::{answer, command, fails};
 use crate::cluster::{Cluster, Member, until};
 use crate::wait::in_time;
-use bitcraps_host::api::{EventView, LineView, OperationRequest};
-use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
-use tokio::process::ChildStdout;
 
 const SECRET: &str = "meet me behind the casino";
 

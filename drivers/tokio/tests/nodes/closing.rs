@@ -1,6 +1,7 @@
 //! A table that is closed in the middle of a hand: every chip is reported, and the hand replays.
 
-use bitcraps_host::api::{BANKROLL, HistoryQuery, OperationRequest};
+use bitcraps_api::OperationRequest;
+use bitcraps_host::api::{BANKROLL, HistoryQuery};
 use bitcraps_protocol::craps::Rules;
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{
+use bitcraps_api::{
     Code, EventView, OperationRequest, SupplyView, TransactionState, TransactionView,
 };
 use bitcraps_protocol::craps::Rules;

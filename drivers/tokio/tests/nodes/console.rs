@@ -1,6 +1,6 @@
 //! The console of `host`: names, bots, and its behaviour while play has stopped.
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use bitcraps_tokio::api_client::Client;
 use rustix::process::{Pid, Signal, kill_process};
 

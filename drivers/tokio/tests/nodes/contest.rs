@@ -4,9 +4,10 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use bitcraps_host::api::night::{BREAK, HoldKind, NightView};
-use bitcraps_host::api::{GameView, OperationRequest, night_records};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::night::{BREAK, HoldKind, NightView};
+use bitcraps_api::{GameView, OperationRequest};
+use bitcraps_host::api::night_records;
+use bitcraps_store::data_dir::DataDir;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 

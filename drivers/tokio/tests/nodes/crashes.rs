@@ -8,11 +8,12 @@ use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 
-use bitcraps_host::Identity;
-use bitcraps_host::api::OperationRequest;
-use bitcraps_host::data_dir::layout::{self, TABLE};
-use bitcraps_host::files::crash::{Crash, Trace, VARIABLE};
+use bitcraps_api::OperationRequest;
 use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::layout;
+use bitcraps_store::data_dir::layout::TABLE;
+use bitcraps_store::files::crash::{Crash, Trace, VARIABLE};
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use tempfile::TempDir;
@@ -275,7 +276,7 @@ pub(crate) async fn pay_and_count(node: &Terminal, payee: &str) -> u64 {
 
 /// Returns the parts of a link that admit a guest.
 fn pass(link: &str) -> impl PartialEq + std::fmt::Debug + use<> {
-    let ticket: bitcraps_tokio::ticket::RoutedTicket = link.trim().parse().unwrap();
+    let ticket: bitcraps_api::ticket::RoutedTicket = link.trim().parse().unwrap();
     (ticket.pass, ticket.invitation.ticket.key)
 }
 
@@ -441,7 +442,7 @@ async fn files_of_every_row_are_whole_and_durable() {
     computer.run_alone("laptop", &["key", "card"]).await;
     computer.run_alone("laptop", &["game", "restore", "--set-aside", "--target", &export]).await;
     computer.run_alone("moved", &["game", "import", &export]).await;
-    let guest = bitcraps_tokio::data_dir::DataDir::new(&computer.root.join("guest"));
+    let guest = bitcraps_store::data_dir::DataDir::new(&computer.root.join("guest"));
     let link = computer.link().parse().unwrap();
     // Only a node with a radio would store this.
     computer.trace.record(|_| bitcraps_host::api::RadioOffer::store_ticket(&guest, &link)).unwrap();

@@ -41,18 +41,6 @@ async fn start(config: &Settings) -> Running {
 }
 
 #[tokio::test]
-#[allow(deprecated, reason = "programs for earlier releases start a node this way")]
-async fn released_config_starts_a_node() {
-    let directory = tempfile::tempdir().unwrap();
-    single_validator(directory.path());
-    let mut config = bitcraps_tokio::config::Config::embedded(directory.path());
-    config.api.value = Some(([127, 0, 0, 1], 0).into());
-    let node = Running::start(&config, None, false).await.unwrap();
-    assert!(node.api_tcp_addr().is_some() && node.listens_on().is_none());
-    assert_eq!(node.stop().await, Exit::Stopped);
-}
-
-#[tokio::test]
 async fn client_exports_request_and_response_types() {
     let directory = tempfile::tempdir().unwrap();
     let node = start(&single_validator(directory.path())).await;

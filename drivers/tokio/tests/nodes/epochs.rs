@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChangesView, OperationRequest};
+use bitcraps_api::{ChangesView, OperationRequest};
 use bitcraps_tokio::api_client::Client;
 use tokio::time::sleep;
 

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bitcraps_host::api::{EventView, OperationRequest, TableView};
+use bitcraps_api::{EventView, OperationRequest, TableView};
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::Value;

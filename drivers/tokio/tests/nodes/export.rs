@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
-use bitcraps_host::api::{BANKROLL, OperationRequest, TableView, TransactionState};
+use bitcraps_api::{OperationRequest, TableView, TransactionState};
+use bitcraps_host::api::BANKROLL;
 use bitcraps_protocol::craps::{Rules, VigWhen};
 use bitcraps_tokio::api_client::ClientError;
 use serde_json::Value;

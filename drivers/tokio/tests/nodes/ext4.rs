@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use bitcraps_host::Identity;
-use bitcraps_host::api::OperationRequest;
-use bitcraps_host::files::crash::{Trace, VARIABLE};
+use bitcraps_api::OperationRequest;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::rng::Rng;
+use bitcraps_store::Identity;
+use bitcraps_store::files::crash::{Trace, VARIABLE};
 use tokio::time::{sleep, timeout};
 
 use crate::cli::{answer, command, run, text};

@@ -1,6 +1,7 @@
 //! A tournament's table and link, with real processes. Its scores have unit tests.
 
-use bitcraps_host::api::{GameView, NightRequest};
+use bitcraps_api::GameView;
+use bitcraps_host::api::NightRequest;
 
 use crate::cli::fails;
 use crate::cluster::free_place;

@@ -5,8 +5,8 @@ mod idempotency;
 
 use std::fs;
 
-use bitcraps_host::api::{GameInvitationView, GameView};
-use bitcraps_host::clock::unix_ms;
+use bitcraps_api::{GameInvitationView, GameView};
+use bitcraps_host::sys::clock::unix_ms;
 use jiff::Timestamp;
 use tempfile::TempDir;
 

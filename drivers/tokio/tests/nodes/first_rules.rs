@@ -4,15 +4,15 @@ use std::fs;
 use std::path::Path;
 use std::process::Stdio;
 
-use bitcraps_host::Identity;
-use bitcraps_host::backup::Subject;
-use bitcraps_host::journal::{self, Recovery};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::event::{Action, Event};
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::time::Time;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::backup::Subject;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal::Recovery;
+use bitcraps_store::{Identity, journal};
 
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;

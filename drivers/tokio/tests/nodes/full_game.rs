@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use bitcraps_protocol::chain::game::MEMBERS;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 

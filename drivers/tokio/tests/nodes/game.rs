@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use bitcraps_tokio::api_client::Client;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use bitcraps_tokio::api_client::Client;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};

@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bitcraps_practice::hands::play;
 use bitcraps_protocol::craps::odds::Odds;
 use bitcraps_protocol::craps::{Bet, Rules};
-use bitcraps_tokio::hands::play;
 
 /// A bet's key without the number it is on.
 fn kind(key: &str) -> &str {

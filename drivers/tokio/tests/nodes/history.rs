@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
-use bitcraps_tokio::api::{HistoryQuery, OperationRequest};
+use bitcraps_api::OperationRequest;
+use bitcraps_host::Exit;
+use bitcraps_host::api::HistoryQuery;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::runtime::{Exit, Running};
+use bitcraps_tokio_node::runtime::Running;
 use serde_json::Value;
 
 use crate::cli::blocking::command;

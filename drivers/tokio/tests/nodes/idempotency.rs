@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::{Code, Effect, OperationRequest, TransactionState, TransactionView};
+use bitcraps_api::{Code, Effect, OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

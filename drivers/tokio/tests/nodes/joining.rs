@@ -1,10 +1,10 @@
 //! The parts of joining without a network that need no radio: `join --genesis`, mistyped codes,
 //! and the offers of real nodes. `drivers/btleplug/tests` has the radio's part.
 
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_host::api::{RadioCode, RadioOffer};
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
-use bitcraps_tokio::ticket::RoutedTicket;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::runtime::Running;
 
 use crate::cli::{answer, fails, run, text};
 use crate::cluster::{free_place, until};

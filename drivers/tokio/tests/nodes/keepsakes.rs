@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_host::api::{OperationRequest, TransactionState};
+use bitcraps_api::{OperationRequest, TransactionState};
 use bitcraps_tokio::api_client::Client;
 
 use crate::cli::{BITCRAPS, answer, command, fails};

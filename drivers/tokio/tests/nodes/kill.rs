@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bitcraps_host::api::{OperationRequest, TableView};
+use bitcraps_api::{OperationRequest, TableView};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;

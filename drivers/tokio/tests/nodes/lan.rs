@@ -3,10 +3,10 @@
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
-use bitcraps_tokio::config::Source;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::lan::look_around;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_host::config::Source;
+use bitcraps_host::net::lan::look_around;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::runtime::Running;
 
 /// Whether this machine has an interface on which it receives its own multicast.
 fn multicast_works() -> bool {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::Path;
 
-use bitcraps_host::data_dir::layout::{self, Rule, Saved, TABLE};
+use bitcraps_store::data_dir::layout;
+use bitcraps_store::data_dir::layout::{Rule, Saved, TABLE};
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 

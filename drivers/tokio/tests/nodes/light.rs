@@ -3,13 +3,14 @@
 
 use std::path::Path;
 
+use bitcraps_api::{OperationRequest, StatusView};
+use bitcraps_tokio::api_client::Client;
+use tokio::process::Child;
+
 use crate::cli::{BITCRAPS, answer, command, command_for, fails, json, run};
 use crate::cluster::{CHIPS, Cluster, free_place, until};
 use crate::process::{send_sigterm, spawn_ready};
 use crate::wait::in_time;
-use bitcraps_host::api::{OperationRequest, StatusView};
-use bitcraps_tokio::api_client::Client;
-use tokio::process::Child;
 
 /// Starts a light node and waits until it is ready. Also returns its last output.
 pub(crate) async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {

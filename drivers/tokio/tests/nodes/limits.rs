@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use bitcraps_host::api::route::CONNECTIONS;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

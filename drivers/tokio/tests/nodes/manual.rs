@@ -14,7 +14,7 @@ use std::path::Path;
 use std::process::Command;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
-use bitcraps_host::Identity;
+use bitcraps_store::Identity;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 

@@ -1,7 +1,8 @@
 //! Networks of real processes over loopback TCP that are not a full mesh.
 
+use bitcraps_api::Path;
+
 use crate::cluster::{self, Cluster, until};
-use bitcraps_host::api::Path;
 
 /// Whom each member is linked with, by key.
 async fn links(cluster: &Cluster) -> Vec<(String, Vec<String>)> {

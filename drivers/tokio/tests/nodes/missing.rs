@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use bitcraps_host::api::{AccountView, ConditionView};
+use bitcraps_api::{AccountView, ConditionView};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncReadExt as _;
 

@@ -1,6 +1,6 @@
 //! Names in commands and in the API.
 
-use bitcraps_host::api::EventLine;
+use bitcraps_api::EventLine;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
-use bitcraps_host::api::{GameView, OperationRequest, TableView};
+use bitcraps_api::{GameView, OperationRequest, TableView};
 use bitcraps_tokio::api_client::Client;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -110,8 +110,8 @@ impl Terminal {
 #[cfg(feature = "internet")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_through_a_gateway_admits_a_validator_whose_ticket_names_both() {
+    use bitcraps_api::ticket::RoutedTicket;
     use bitcraps_gateway::{Config, Gateway};
-    use bitcraps_tokio::ticket::RoutedTicket;
 
     let mut config = Config::new("127.0.0.1:0".parse().unwrap());
     config.token = Some("secret".into());

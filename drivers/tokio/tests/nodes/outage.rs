@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::sleep;
 

@@ -6,7 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use bitcraps_host::lock::Lock;
+use bitcraps_store::lock::Lock;
 use bitcraps_tokio::api_client::Client;
 use rustix::process::Signal;
 use serde_json::Value;

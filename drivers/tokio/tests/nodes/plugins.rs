@@ -4,7 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Code, Consistency, EventView, OperationRequest, PluginView, StatusView};
+use bitcraps_api::{Code, EventView, OperationRequest, PluginView, StatusView};
+use bitcraps_host::api::Consistency;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;

@@ -3,15 +3,17 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cli::{BITCRAPS, answer, command, fails};
-use crate::cluster::{Cluster, free_place, until};
-use crate::process::spawn_ready;
-use bitcraps_host::api::{NewKeyRequest, NewKeyView, RelayView, StatusView};
+use bitcraps_api::ticket::Ticket;
+use bitcraps_api::{RelayView, StatusView};
+use bitcraps_host::api::{NewKeyRequest, NewKeyView};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::List;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::ticket::Ticket;
 use tokio::process::Child;
+
+use crate::cli::{BITCRAPS, answer, command, fails};
+use crate::cluster::{Cluster, free_place, until};
+use crate::process::spawn_ready;
 
 /// Starts a process of the real program, and waits until it reports that it is ready.
 async fn start(data_dir: &Path, arguments: &[&str]) -> Child {
@@ -115,7 +117,7 @@ async fn the_member_list_is_traced_through_the_journal_and_shown() {
         players.push(start(&home, &["join", &ticket, "--listen", "127.0.0.1:0"]).await);
         addresses.push(Client::new(&home).status().await.unwrap().address);
     }
-    let second_key = bitcraps_host::Identity::generate(ProofOfWork::DEFAULT_BITS).unwrap();
+    let second_key = bitcraps_store::Identity::generate(ProofOfWork::DEFAULT_BITS).unwrap();
     answer(&cluster.home("cheat"), &["transfer", &second_key.address().to_string(), "1"]).await;
     drop(players);
     // After a start from a snapshot, the origins of accounts are only in the journal.

@@ -2,11 +2,9 @@
 
 use std::path::PathBuf;
 
+use bitcraps_api::{CauseCode, Code, Effect, EventView, OperationRequest, TransactionState};
 use bitcraps_host::api::route::CONNECTIONS;
-use bitcraps_host::api::{
-    CauseCode, Code, Consistency, Effect, EventView, HistoryQuery, OperationRequest,
-    TransactionState,
-};
+use bitcraps_host::api::{Consistency, HistoryQuery};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::{join_all, select_all};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};

@@ -5,11 +5,11 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::Body;
 use bitcraps_protocol::wire::decode;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::ticket::RoutedTicket;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -311,7 +311,7 @@ fn assert_block_was_requested(data_dir: &Path, height: u64) {
     block_until("the host's no-op is final", || {
         let blocks = runtime.block_on(client.blocks(height)).unwrap().blocks;
         let last: Header = decode(&unhex(&blocks[0].header), usize::MAX).unwrap();
-        let is_recent = bitcraps_host::clock::unix_ms() < last.time.as_millis() + 600_000;
+        let is_recent = bitcraps_host::sys::clock::unix_ms() < last.time.as_millis() + 600_000;
         let bodies = blocks[1..].iter().map(|it| Body::decode(&unhex(&it.body)).unwrap());
         let mut sent = bodies.flat_map(|body| body.transactions.into_vec());
         (is_recent || sent.any(|it| it.read().unwrap().does_nothing())).then_some(())

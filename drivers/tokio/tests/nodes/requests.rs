@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bitcraps_host::api::CauseCode;
+use bitcraps_api::CauseCode;
 use serde_json::json;
 
 use crate::cluster::until;

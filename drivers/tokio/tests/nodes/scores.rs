@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use bitcraps_host::api::{GameView, OperationRequest, night_records};
+use bitcraps_api::{GameView, OperationRequest};
+use bitcraps_host::api::night_records;
 use bitcraps_protocol::craps::Dice;
 use bitcraps_protocol::night::NightProof;
 use bitcraps_protocol::receipt::Receipt;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt as _;
 

@@ -1,6 +1,6 @@
 //! The messages that a player gets at a table, and bets that directly follow a roll.
 
-use bitcraps_host::api::{OperationRequest, PlayerView};
+use bitcraps_api::{OperationRequest, PlayerView};
 use serde_json::{Value, json};
 
 use crate::api::Node;

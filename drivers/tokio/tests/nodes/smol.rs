@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::process::Command;

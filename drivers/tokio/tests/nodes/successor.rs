@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::process::Stdio;
 
-use bitcraps_host::Identity;
+use bitcraps_api::ticket::Ticket;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     DiceSetup, Heir, Inheritance, Name, OwnBlock, StateEntry, Succession, SuccessionError,
@@ -14,9 +14,9 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::ticket::Ticket;
 
 use crate::cli::{answer, command, fails, json};
 use crate::cluster::{Agreement, CHIPS, Cluster, until};

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use bitcraps_host::Identity;
+use bitcraps_host::config::{Overrides, Settings};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::Address;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::config::{Overrides, Settings};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
 
 use crate::cli::blocking::{json, run};
 use crate::cluster::block_until;

@@ -4,12 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bitcraps_host::api::{
-    GameView, GroupInvitationRequest, GroupRenewal, GroupTerms, HostLinkRequest, OperationRequest,
-};
-use bitcraps_host::backup::{self, Directory};
-use bitcraps_host::clock::unix_ms;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::group::GroupInvitationRequest;
+use bitcraps_api::{GameView, OperationRequest};
+use bitcraps_host::api::{GroupRenewal, GroupTerms, HostLinkRequest};
+use bitcraps_host::sys::clock::unix_ms;
+use bitcraps_store::backup;
+use bitcraps_store::backup::Directory;
+use bitcraps_store::data_dir::DataDir;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;

@@ -1,7 +1,8 @@
 //! A tournament with real processes. Its score and the host's decisions have unit tests.
 
-use bitcraps_host::api::{GameView, OperationRequest, night_records};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::{GameView, OperationRequest};
+use bitcraps_host::api::night_records;
+use bitcraps_store::data_dir::DataDir;
 use serde_json::{Value, json};
 
 use crate::cli::{answer, fails};

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use bitcraps_host::api::ApplicationStage;
+use bitcraps_api::ApplicationStage;
 use bitcraps_tokio::api_client::Client;
 use tokio::process::Child;
 

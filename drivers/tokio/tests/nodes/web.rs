@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{InvitationRequest, OperationRequest};
+use bitcraps_api::{InvitationRequest, OperationRequest};
+use bitcraps_host::config::Settings;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use bitcraps_web::{Happened, Page, PageOutput, PageRequest, Setup};
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};

@@ -13,9 +13,6 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::backup::{Directory, KEPT_DAYS, Schedule, Subject, list};
-use bitcraps_host::journal::{self, Journal, Recovery};
-use bitcraps_host::{Identity, files};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Genesis, Operation, TableId, Transaction, ValidatorCard};
@@ -26,8 +23,11 @@ use bitcraps_protocol::ledger::Nonce;
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::backup::{Directory, KEPT_DAYS, Schedule, Subject, list};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal::{Journal, Recovery};
+use bitcraps_store::{Identity, files, journal};
+use bitcraps_tokio_node::backup::unix_seconds;
 use rustix::process::Signal;
 
 use crate::cli::blocking::{command, json};

@@ -1,5 +1,6 @@
 //! Signs transactions for the store, and looks up the fate of stored ones on the chain.
 
+use bitcraps_api::{CauseCode, Effect, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     Nonce, Operation, Rejection, SignedTransaction, TableId, Transaction, TransactionId,
@@ -10,7 +11,7 @@ use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
 use bitcraps_protocol::wire::limits;
 
 use crate::api::inclusion::{self, Search};
-use crate::api::{CauseCode, Effect, RequestError, ask, latest_account};
+use crate::api::{ask, latest_account};
 use crate::runtime::Handle;
 
 /// The inclusion status of one of a full node's own transactions.

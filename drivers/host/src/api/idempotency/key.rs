@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::wire::Hash;
 use serde::{Deserialize, Serialize};
 
-use crate::api::RequestError;
 use crate::api::answer::json;
 use crate::sys::sync::StdArc;
 
@@ -82,6 +82,14 @@ impl IdempotencyKey {
         let fingerprint = Hash::of_bytes("bitcraps 2026 idempotent request", &json(request));
         let key = ScopedKey { plugin: plugin.map(Into::into), hash };
         KeyedRequest { key, fingerprint, is_replay: StdArc::default() }
+    }
+}
+
+impl std::str::FromStr for IdempotencyKey {
+    type Err = RequestError;
+
+    fn from_str(text: &str) -> Result<Self, RequestError> {
+        Self::parse(text)
     }
 }
 

@@ -16,6 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bitcraps_api::{CauseCode, Code, Effect, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
 use bitcraps_protocol::event::{CommandError, Notice};
@@ -30,7 +31,7 @@ pub(super) use self::key::{KeyedRequest, ScopedKey};
 pub(super) use self::recall::Stored;
 use self::store::{Change, Doubt, Evidence, Record, State, Store};
 use super::submitter::{Accepted, Prepared, is_overload, pending_id, roll_of};
-use super::{CauseCode, Code, Effect, Hub, Outcome, RequestError, ask, inclusion};
+use super::{Hub, ask, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::{Clock, unix_ms};
 use crate::sys::sync::StdArc;

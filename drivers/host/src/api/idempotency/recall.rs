@@ -3,6 +3,7 @@
 //! A light node has no blocks in which to look up an id, so it also stores the transactions that
 //! came without a key.
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Nonce, Rejection, TransactionId};
 
@@ -10,7 +11,7 @@ use super::chain::{self, Fate, absent_until, proves_absence};
 use super::store::{Evidence, Record, State};
 use super::{Deduplicator, ScopedKey, restore_dice, restore_final, unusable};
 use crate::api::submitter::{pending_id, roll_of};
-use crate::api::{Hub, RequestError, ask, inclusion};
+use crate::api::{Hub, ask, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::StdArc;

@@ -362,13 +362,14 @@ fn checksum(bytes: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_api::OperationRequest;
     use bitcraps_protocol::chain::{Nonce, Operation, Transaction};
     use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 
     use super::super::expiry::RETENTION_MS;
     use super::*;
+    use crate::api::IdempotencyKey;
     use crate::api::vectors::vector;
-    use crate::api::{IdempotencyKey, OperationRequest};
 
     const GOLDEN: &str = include_str!("golden-1.txt");
 

@@ -7,10 +7,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::Hash;
-
-use crate::api::RequestError;
 
 /// Crockford's base32.
 const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";

@@ -6,10 +6,11 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::key_copy::Recipient;
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_store::data_dir::write_whole;
 
-use crate::api::{CauseCode, Code, RequestError, hex, unhex};
+use crate::api::{hex, unhex};
 
 const NAME: &str = "key-copies";
 const HEADER: &str = "bitcraps key copies 1";

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use bitcraps_api::gateway::RelayKey;
+use bitcraps_api::{CauseCode, Code, RequestError};
 
-use crate::api::{CauseCode, Code, RequestError};
 use crate::net::client::limit_key;
 
 /// Shorter than the time for which a page retries a refused request.

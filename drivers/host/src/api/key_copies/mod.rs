@@ -16,6 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::key_copy::{Recipient, seal_return};
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Hash;
@@ -28,7 +29,7 @@ pub(super) use self::code::ReturnCode;
 use self::file::CopyFile;
 use self::limit::GuessLimit;
 pub(super) use self::limit::Source;
-use super::{CauseCode, Code, RequestError, hex};
+use super::hex;
 
 /// While this file exists in the data directory, no new copies are stored.
 const OFF_FILE: &str = "key-copies.off";

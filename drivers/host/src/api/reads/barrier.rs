@@ -11,6 +11,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 
+use bitcraps_api::{Cause, CauseCode, Code, Outcome, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TransactionId};
 use bitcraps_protocol::craps::Chips;
@@ -21,7 +22,7 @@ use futures_channel::oneshot;
 use super::budget::Budget;
 use crate::api::route::WAIT;
 use crate::api::submitter::Submitter;
-use crate::api::{Cause, CauseCode, Code, Hub, Outcome, RequestError, ask, latest_account};
+use crate::api::{Hub, ask, latest_account};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 

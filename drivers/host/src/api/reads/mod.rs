@@ -10,9 +10,9 @@ pub(super) mod reader;
 
 use std::time::Duration;
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::block::BlockHash;
 
-use super::RequestError;
 use super::query_string::Query;
 
 /// The consistency level of a read. The default accepts the latest block of a node that is current:

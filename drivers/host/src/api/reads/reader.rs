@@ -1,5 +1,6 @@
 //! Queries the node for one response, and records which blocks the results are from.
 
+use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::light::{Proven, Query};
@@ -7,7 +8,7 @@ use bitcraps_protocol::node::{LightNode, Node, Status};
 
 use super::progress::{BlockRef, Progress};
 use super::{BlockStamp, Consistency};
-use crate::api::{RequestError, ask};
+use crate::api::ask;
 use crate::runtime::Handle;
 use crate::sys::sync::{Arc, Mutex, lock};
 

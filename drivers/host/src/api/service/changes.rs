@@ -1,15 +1,15 @@
 //! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
 
-use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
+use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal, changes};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{Operation, TransactionId, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 
 use super::super::application::Phase;
+use super::super::ask;
 use super::super::hub::Timeout;
 use super::super::submitter::partial;
-use super::super::{ask, changes};
 use super::consistent::within;
 use super::{CauseCode, Code, Outcome, Reader, RequestError, Service};
 use crate::sys::sync::lock;

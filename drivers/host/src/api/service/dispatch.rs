@@ -3,21 +3,23 @@
 use std::sync::atomic::Ordering;
 
 use bitcraps_api::seat::{self, Sight};
-use bitcraps_api::{proofs, shown, table_not_found};
+use bitcraps_api::{
+    CauseCode, ChatView, Code, RequestError, SnapshotView, proofs, shown, table_not_found,
+};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
 
 use super::spending::parse_transaction;
 use super::{Context, Reader, Service, Timeout, parse};
+use crate::api;
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
 use crate::api::hand_file::{HandFile, check_has_existed};
 use crate::api::route::{OPENAPI, no_path};
 use crate::api::stream::Snapshot;
 use crate::api::{
-    self, Answer, ApiRequest, CauseCode, ChatView, Code, EventId, EventStream, Follow,
-    GroupRenewal, Lines, RequestError, SnapshotView, ask, light,
+    Answer, ApiRequest, EventId, EventStream, Follow, GroupRenewal, Lines, ask, light,
 };
 
 impl Service {
@@ -87,11 +89,12 @@ impl Service {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
                 let (height, state) = reader.query(latest).await?;
                 Answer::of(
-                    &spawn_blocking(move || Ok(api::EscrowedSupply::at(height, &state))).await?,
+                    &spawn_blocking(move || Ok(bitcraps_api::EscrowedSupply::at(height, &state)))
+                        .await?,
                 )
             }
             ApiRequest::Account(id) => {
-                let find = move |node: &Node| api::find_account(node.state(), &id);
+                let find = move |node: &Node| bitcraps_api::find_account(node.state(), &id);
                 Answer::of(&reader.query(find).await??)
             }
             ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
@@ -119,7 +122,9 @@ impl Service {
             }
             ApiRequest::Receipt(table, round, player) => {
                 let material = api::receipt::find_material(reader, table, round).await?;
-                Answer::of(&spawn_blocking(move || api::build_receipt(material, player)).await?)
+                Answer::of(
+                    &spawn_blocking(move || bitcraps_api::build_receipt(material, player)).await?,
+                )
             }
             ApiRequest::Games => Answer::of(&api::games::list(reader).await?),
             ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
@@ -128,7 +133,7 @@ impl Service {
                 Answer::of(&api::history::page(reader, query, cursor).await?)
             }
             ApiRequest::Activity(after) => Answer::of(&api::activity::find(reader, after).await?),
-            ApiRequest::Header => Answer::of(&reader.query(api::header).await?),
+            ApiRequest::Header => Answer::of(&reader.query(bitcraps_api::header).await?),
             ApiRequest::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
                 // Queried after the blocks, so that their dice keys are all known.
@@ -146,7 +151,7 @@ impl Service {
                 Answer::of(&ChatView { id: id.to_string() })
             }
             ApiRequest::Lines(room) => {
-                let lines = ask::query(handle, move |node| api::lines(node, room)).await?;
+                let lines = ask::query(handle, move |node| bitcraps_api::lines(node, room)).await?;
                 Answer::of(&lines)
             }
             ApiRequest::Invite => self.invite(parse(body)?, context, timeout).await?,
@@ -281,22 +286,25 @@ impl Service {
     async fn snapshot(&self) -> Result<(Snapshot, EventId), RequestError> {
         let events = self.hub.events().clone();
         let snapshot = |status: &Status, tables, at: EventId| {
-            (Snapshot { r#type: "snapshot", status: api::status(status), tables }, at)
+            (Snapshot { r#type: "snapshot", status: bitcraps_api::status(status), tables }, at)
         };
         if self.is_light || self.is_relay {
             return Ok(snapshot(&self.handle.status(), None, events.newest()));
         }
         // Events are added on the node's thread, so none comes between them and the state.
         let find = move |node: &Node| {
-            snapshot(&node.status(), Some(api::tables(node.state())), events.newest())
+            snapshot(&node.status(), Some(bitcraps_api::tables(node.state())), events.newest())
         };
         ask::query(&self.handle, find).await
     }
 
-    async fn table(reader: &Reader<'_>, id: TableId) -> Result<api::HostedTable, RequestError> {
+    async fn table(
+        reader: &Reader<'_>,
+        id: TableId,
+    ) -> Result<bitcraps_api::HostedTable, RequestError> {
         let find = move |node: &Node| {
             let entry = node.state().table(id).ok_or_else(|| table_not_found(id))?;
-            Ok(api::HostedTable::of(id, entry, node.state().is_dealt()))
+            Ok(bitcraps_api::HostedTable::of(id, entry, node.state().is_dealt()))
         };
         reader.query(find).await?
     }
@@ -316,7 +324,7 @@ fn nested() -> RequestError {
     RequestError::invalid("a request can have only one name and one demand")
 }
 
-fn hosted_tables(node: &Node) -> Vec<api::HostedSummary> {
+fn hosted_tables(node: &Node) -> Vec<bitcraps_api::HostedSummary> {
     let (state, is_dealt) = (node.state(), node.state().is_dealt());
-    state.tables().map(|(id, entry)| api::HostedSummary::of(id, entry, is_dealt)).collect()
+    state.tables().map(|(id, entry)| bitcraps_api::HostedSummary::of(id, entry, is_dealt)).collect()
 }

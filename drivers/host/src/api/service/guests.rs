@@ -3,14 +3,14 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bitcraps_api::table_not_found;
+use bitcraps_api::{PluginView, table_not_found};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::node::Node;
 
 use super::super::blocking::spawn_blocking;
 use super::super::purse::{Reserved, Wanted};
-use super::super::{After, EventId, EventStream, Follow, PluginView, ask};
+use super::super::{After, EventId, EventStream, Follow, ask};
 use super::spending::parse_transaction;
 use super::{
     Answer, ApiRequest, CauseCode, Code, Context, Guest, Reader, RequestError, Service, Timeout,

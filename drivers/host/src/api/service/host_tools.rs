@@ -8,8 +8,8 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bitcraps_api::names::visible;
 use bitcraps_api::ticket::RoutedTicket;
-use bitcraps_protocol::chain::game::Game;
-use bitcraps_protocol::chain::game::GameRejection;
+use bitcraps_api::{OperationRequest, PersonView, parse_peer};
+use bitcraps_protocol::chain::game::{Game, GameRejection};
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
 use bitcraps_protocol::craps::{Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
@@ -23,8 +23,7 @@ use crate::api::night_link::{bank_name, own_name};
 use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
 use crate::api::{
-    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, NightRequest, OperationRequest,
-    PersonView, ask, hex, parse_peer,
+    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, NightRequest, ask, hex,
 };
 use crate::sys::sync::lock;
 

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use bitcraps_api::names::{Directory, visible};
+use bitcraps_api::{PersonView, parse_peer};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::NetworkKey;
@@ -16,9 +17,7 @@ use super::{Answer, CauseCode, Code, RequestError, Service, parse};
 use crate::api::blocking::spawn_blocking;
 use crate::api::key_copies::{KeyCopies, ReturnCode, ReturnRequest, Source, Standing};
 use crate::api::page::KeyRequest;
-use crate::api::{
-    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, parse_peer, unhex,
-};
+use crate::api::{KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, ask, unhex};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The maximum number of players that a search by name returns. A full label finds a player

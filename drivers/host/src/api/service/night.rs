@@ -1,6 +1,6 @@
 //! Adds a night's plan and results to games, and serves the program that runs this node's own.
 
-use bitcraps_api::proofs;
+use bitcraps_api::{CauseCode, GameView, proofs};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
@@ -10,9 +10,9 @@ use bitcraps_protocol::node::{LightNode, Node};
 use bitcraps_protocol::time::BlockTime;
 
 use super::{Code, Outcome, Reader, RequestError, Service};
+use crate::api::ask;
 use crate::api::night_link::NightLink;
 use crate::api::receipt::find_material;
-use crate::api::{CauseCode, GameView, ask};
 use crate::sys::sync::lock;
 
 impl Service {

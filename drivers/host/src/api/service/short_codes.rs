@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::OnceLock;
 use std::time::Instant;
 
+use bitcraps_api::group::GroupInvitationView;
 use bitcraps_api::ticket::{GroupPass, RoutedTicket};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::node::Node;
@@ -14,7 +15,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::{Answer, CauseCode, Code, RequestError, Service, parse};
 use crate::api::short_code::{GuessLimit, ShortCode};
-use crate::api::{GroupInvitationView, InvitationWithCode, ShortCodeView, ask};
+use crate::api::{InvitationWithCode, ShortCodeView, ask};
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 

@@ -1,6 +1,8 @@
 //! The routes that spend chips: transactions and invitations.
 
-use bitcraps_api::table_not_found;
+use bitcraps_api::{
+    CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, table_not_found,
+};
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::node::Node;
@@ -8,10 +10,7 @@ use bitcraps_protocol::node::Node;
 use super::{Answer, Context, Guest, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::head::unused_key;
 use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
-use crate::api::{
-    CauseCode, Code, InvitationRequest, OperationRequest, TransactionRequest, ask, check_window,
-    light,
-};
+use crate::api::{ask, check_window, light};
 
 /// Parses the body of `POST /v1/transactions`, and checks house rules.
 pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, RequestError> {

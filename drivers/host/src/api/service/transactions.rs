@@ -3,7 +3,7 @@
 use std::future::pending;
 use std::pin::pin;
 
-use bitcraps_api::seat;
+use bitcraps_api::{Effect, PlayedView, RolledView, TransactionView, seat};
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node};
@@ -12,7 +12,7 @@ use super::consistent::within;
 use super::{Answer, CauseCode, Code, Outcome, RequestError, Service, Timeout};
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
-use crate::api::{Effect, PlayedView, RolledView, TransactionView, ask, inclusion, light};
+use crate::api::{ask, inclusion, light};
 
 impl Service {
     /// Cancels this node's pending transactions and waits for their outcomes. Some may still be

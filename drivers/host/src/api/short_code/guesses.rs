@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use crate::api::{CauseCode, Code, RequestError};
+use bitcraps_api::{CauseCode, Code, RequestError};
+
 use crate::net::client::limit_key;
 
 const TOTAL: Rate = Rate { burst: 60, interval: Duration::from_secs(10) };

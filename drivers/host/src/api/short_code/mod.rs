@@ -10,13 +10,14 @@ pub(super) mod radio;
 
 use std::str::FromStr;
 
+use bitcraps_api::RequestError;
+use bitcraps_api::group::GroupInvitationView;
 use bitcraps_api::ticket::GroupPass;
 use bitcraps_protocol::wire::Hash;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 
 pub(super) use self::guesses::GuessLimit;
-use super::{GroupInvitationView, RequestError};
 
 /// Letters and digits without the look-alikes `0OQ`, `1IL`, `2Z`, `5S`, `8B`, `G` and `UV`.
 const ALPHABET: &[u8] = b"34679ACDEFHJKMNPRTWXY";

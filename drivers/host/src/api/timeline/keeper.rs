@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
+use bitcraps_api::GameInvitationView;
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{SignedTransaction, TransactionId};
 use bitcraps_protocol::event::Command;
@@ -16,7 +17,7 @@ use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_store::data_dir::DataDir;
 
 use super::{Link, Reading, Timeline};
-use crate::api::{GameInvitationView, GroupTerms};
+use crate::api::GroupTerms;
 use crate::runtime::Handle;
 use crate::sys::clock::{Clock, MIN_CLOCK_MS, unix_ms};
 use crate::sys::sync::{Mutex, StdArc, lock};

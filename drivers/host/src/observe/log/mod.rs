@@ -13,8 +13,6 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, fmt, registry};
 
-#[allow(deprecated, reason = "the released paths stay")]
-pub use crate::compat::settings::{start, start_queued};
 pub use crate::config::LogFormat as Format;
 use crate::config::{Settings, Source};
 use crate::sys::output;

@@ -35,9 +35,6 @@ pub(crate) use held::HeldFrames;
 pub(crate) use queue::Priority;
 use queue::{Queue, Source};
 
-#[doc(hidden)]
-pub use crate::compat::inbox_names::*;
-
 /// The maximum number of queued frames per link.
 pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
 

@@ -2,10 +2,10 @@ use std::io::{BufRead as _, BufReader};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::mpsc;
 
-use bitcraps_host::journal::Origin;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::Hash;
+use bitcraps_store::journal::Origin;
 use object_store::memory::InMemory;
 
 use super::*;
@@ -213,7 +213,7 @@ async fn strict_store_accepts_backups_and_credentials_are_reloaded() {
             "endpoint = 'http://{at}'\naccess-key-id = '{id}'\nsecret-access-key = 's'\n\
              session-token = '{token}'\n"
         );
-        bitcraps_host::data_dir::write_whole(&settings, text.as_bytes()).unwrap();
+        bitcraps_store::data_dir::write_whole(&settings, text.as_bytes()).unwrap();
     };
     write_keys("first", "morning");
     let bucket = Bucket::open("s3://bucket/prefix", directory.path()).unwrap();

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use bitcraps_api::gateway::Gateway as Address;
 use bitcraps_host::config::AddressRange;
-use bitcraps_host::gateway::Gateway as Address;
 use clap::Args;
 
 /// Appended to the help of `gateway`.

@@ -2,9 +2,9 @@
 
 use std::ffi::OsString;
 
-use bitcraps_host::api::night::Tournament;
-use bitcraps_host::host_options::HostOption;
+use bitcraps_api::night::Tournament;
 use bitcraps_protocol::night::director::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
+use bitcraps_store::host_options::HostOption;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 

@@ -150,7 +150,7 @@ fn shorten(mut command: Command) -> Command {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_tokio::config::DEFAULT_WEB;
+    use bitcraps_host::config::DEFAULT_WEB;
     use clap::CommandFactory as _;
 
     use super::*;

@@ -20,16 +20,14 @@ mod words;
 use std::path::PathBuf;
 
 use bitcraps_host::api::{Consistency, IdempotencyKey};
+use bitcraps_host::config::Overrides;
 use bitcraps_protocol::chain::TransactionId;
-use bitcraps_tokio::config::Overrides;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+pub(crate) use dev::{Dev, Fault};
 use help::{
     CHAT_HELP, COMPLETIONS_HELP, EXAMPLES, ODDS_EXAMPLES, PLAY_HELP, RECEIPT_EXAMPLES,
     VERIFY_EXAMPLES,
 };
-
-use super::exit;
-pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
 pub(crate) use host::Host;
 pub(crate) use network::{
@@ -44,6 +42,8 @@ pub(crate) use table::{
 };
 pub(crate) use words::{BetName, PartialStake, Roll, Stake, TableNames, TicketText, reworded};
 use words::{any_chips, chips};
+
+use super::exit;
 
 const GLOBAL: &str = "Options for every command";
 
@@ -362,7 +362,7 @@ impl Probe {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_tokio::config::{RawSettings, Settings};
+    use bitcraps_host::config::{RawSettings, Settings};
 
     use super::*;
 

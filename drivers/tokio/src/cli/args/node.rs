@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::{OperationRequest, RequestError};
-use bitcraps_tokio::backup::UNFINISHED_HOURS;
+use bitcraps_api::{OperationRequest, RequestError};
+use bitcraps_store::backup::UNFINISHED_HOURS;
 use clap::{Args, Subcommand};
 
 use super::TicketText;

@@ -2,7 +2,8 @@
 
 use std::sync::LazyLock;
 
-use bitcraps_tokio::config::{self, Flag, RawSettings};
+use bitcraps_host::config;
+use bitcraps_host::config::{Flag, RawSettings};
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Args, Command, FromArgMatches, Id};
 
 const GROUP: &str = "NodeFlags";

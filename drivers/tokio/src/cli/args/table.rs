@@ -3,7 +3,7 @@
 use std::num::NonZero;
 use std::path::PathBuf;
 
-use bitcraps_host::duration;
+use bitcraps_api::duration;
 use clap::{Args, Subcommand};
 
 use super::help::{DRAW_HELP, FUND_HELP, HAND_EXAMPLES, OPEN_HELP, SIMULATE_HELP, STATS_HELP};

@@ -6,10 +6,10 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bitcraps_host::parse_error::describe;
+use bitcraps_api::parse_error::describe;
+use bitcraps_practice::strategy::calls;
 use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
 use bitcraps_protocol::craps::{Chips, Number};
-use bitcraps_tokio::strategy::calls;
 use clap::builder::TypedValueParser;
 use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};

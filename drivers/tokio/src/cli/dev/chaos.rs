@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use bitcraps_host::api::EventView;
-use bitcraps_host::journal;
+use bitcraps_api::EventView;
 use bitcraps_protocol::chain::Body;
 use bitcraps_protocol::journal::Entry;
+use bitcraps_store::journal;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

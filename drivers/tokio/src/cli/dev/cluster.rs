@@ -9,15 +9,16 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use bitcraps_host::Identity;
-use bitcraps_host::api::night::counted;
+use bitcraps_api::night::counted;
+use bitcraps_host::config;
+use bitcraps_host::config::{DEFAULT_WEB, Overrides, Settings};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::Text;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::{DataDir, read_genesis, write_whole};
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::config::{self, DEFAULT_WEB, Overrides, Settings};
-use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 use futures_util::future::try_join_all;
 use tokio::task::JoinSet;
 
@@ -298,7 +299,7 @@ impl Cluster {
     /// Removes temporary data, or keeps it for debugging if the run failed.
     pub(super) fn clean_up(&self, succeeded: bool) -> io::Result<()> {
         if self.is_temporary && succeeded {
-            bitcraps_host::files::remove_dir_all(&self.directory)?;
+            bitcraps_store::files::remove_dir_all(&self.directory)?;
         } else if self.is_temporary {
             aside(&format!("the nodes' data is kept in {}", self.directory.display()));
         }
@@ -429,7 +430,7 @@ fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use bitcraps_tokio::tcp::Limits;
+    use bitcraps_host::net::tcp::Limits;
 
     use super::*;
 

@@ -6,10 +6,11 @@ use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::files::crash::{self, Trace};
+use bitcraps_host::config::{Overrides, Settings};
+use bitcraps_store::files::crash;
+use bitcraps_store::files::crash::Trace;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::{Overrides, Settings};
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};

@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{
+use bitcraps_api::night::counted;
+use bitcraps_api::ticket::RoutedTicket;
+use bitcraps_api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
 };
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
-use bitcraps_tokio::ticket::RoutedTicket;
 use futures_util::future::try_join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_host::files::crash::Trace;
-use bitcraps_host::journal;
 use bitcraps_protocol::rng::Rng;
+use bitcraps_store::files::crash::Trace;
+use bitcraps_store::journal;
 
 use super::members::LOG_NAME;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bitcraps_host::api::TableView;
+use bitcraps_api::TableView;
 use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 

@@ -1,6 +1,6 @@
 //! Measures the bytes that validators send and store per block.
 
-use bitcraps_host::journal;
+use bitcraps_store::journal;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;
 

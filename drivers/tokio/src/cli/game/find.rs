@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::api::{CauseCode, Code, GameSummary, GameView, PersonView, parse_peer};
+use bitcraps_api::{CauseCode, Code, GameSummary, GameView, PersonView, parse_peer};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::timeout;

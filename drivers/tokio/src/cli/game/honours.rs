@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use bitcraps_host::api::GameView;
+use bitcraps_api::GameView;
 
 use super::scores::name;
 use crate::cli::output::listed;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use bitcraps_host::api::GameInvitationView;
+use bitcraps_api::GameInvitationView;
 use serde::Serialize;
 
 use crate::cli::output::quantity;

@@ -1,6 +1,6 @@
 //! Submits a command's operation on a game, and prints its outcome.
 
-use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView};
+use bitcraps_api::{OperationRequest, TransactionState, TransactionView};
 
 use super::room;
 use crate::cli::args::Change;

@@ -1,6 +1,7 @@
 //! The web page's part of a game, as text: key copies, requests for their return, and the host link.
 
-use bitcraps_host::api::{HostLinkView, KeyCopiesView, PersonView};
+use bitcraps_api::PersonView;
+use bitcraps_host::api::{HostLinkView, KeyCopiesView};
 use bitcraps_tokio::api_client::Client;
 
 use super::find;

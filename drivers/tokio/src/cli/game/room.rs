@@ -1,6 +1,6 @@
 //! A game at its member limit: the advice that every command gives.
 
-use bitcraps_host::api::{Cause, GameView, RankView};
+use bitcraps_api::{Cause, GameView, RankView};
 use bitcraps_protocol::chain::game::{GameRejection, MEMBERS};
 use bitcraps_tokio::api_client::ClientError;
 

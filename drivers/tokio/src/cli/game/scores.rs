@@ -1,8 +1,8 @@
 //! This node's verdict on a tournament's scores, as text. The verdict and its sentences come from
 //! the core.
 
-use bitcraps_host::api::GameView;
-use bitcraps_host::api::night::Check;
+use bitcraps_api::GameView;
+use bitcraps_api::night::Check;
 use bitcraps_protocol::identity::PeerId;
 
 const PLACE: &str = "on this computer";

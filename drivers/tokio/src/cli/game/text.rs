@@ -1,6 +1,7 @@
 //! A game as text: its state, its open requests, and the changes between two views of it.
 
-use bitcraps_host::api::{GameView, Timeline};
+use bitcraps_api::GameView;
+use bitcraps_host::api::Timeline;
 
 use super::condition::Condition;
 use super::{room, tournament};

@@ -6,10 +6,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use bitcraps_host::api::{
-    CauseCode, NightRequest, NightSettings, OperationRequest, TableView, TransactionView,
-    parse_peer,
-};
+use bitcraps_api::{CauseCode, OperationRequest, TableView, TransactionView, parse_peer};
+use bitcraps_host::api::{NightRequest, NightSettings};
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};

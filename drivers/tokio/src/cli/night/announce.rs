@@ -5,13 +5,12 @@ mod layout;
 pub(crate) mod practice;
 
 use anyhow::ensure;
-use bitcraps_host::api::night::NightPlan;
-use bitcraps_host::api::{
-    CauseCode, Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
-    ShortCodeView, TrustView,
-};
+use bitcraps_api::group::GroupInvitationView;
+use bitcraps_api::night::NightPlan;
+use bitcraps_api::{CauseCode, Code, GameView, TrustView};
+use bitcraps_host::api::{GroupRenewal, HostLinkRequest, HostLinkView, ShortCodeView};
 use bitcraps_tokio::api_client::ClientError;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use serde::Serialize;
 
 use self::bluetooth::BluetoothInvitation;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::GameView;
-use bitcraps_host::api::night::counted;
-use bitcraps_host::backup::location;
-use bitcraps_host::rescue::is_game;
-use bitcraps_host::{Identity, host_options};
+use bitcraps_api::GameView;
+use bitcraps_api::night::counted;
+use bitcraps_host::config::Settings;
+use bitcraps_store::backup::location;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::rescue::is_game;
+use bitcraps_store::{Identity, host_options};
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
 
 use super::bots;
 use crate::cli::game::standings::stored;

@@ -3,7 +3,8 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use bitcraps_host::api::{ConditionView, condition};
+use bitcraps_api::ConditionView;
+use bitcraps_host::api::condition;
 use bitcraps_host::runtime::Handle;
 use serde_json::json;
 use tokio::sync::{mpsc, watch};

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::PersonView;
+use bitcraps_api::PersonView;
 
 use crate::cli::game::page::request;
 

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{CauseCode, GameView, PersonView, bank_name};
-use bitcraps_host::clock::unix_ms;
+use bitcraps_api::{CauseCode, GameView, PersonView};
+use bitcraps_host::api::bank_name;
 use bitcraps_host::runtime::Handle;
+use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::event::Notice;
 use bitcraps_tokio::api_client::ClientError;
 use futures_util::StreamExt as _;

@@ -5,10 +5,10 @@ use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_host::net::interfaces::{LocalAddress, NetworkKind, is_ipv6_only, local_addresses};
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
-use bitcraps_tokio::ticket::RoutedTicket;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -89,7 +89,7 @@ pub(super) fn record_address(running: &Running) -> Option<String> {
     let authority = address.authority.clone();
     // Even an unchanged address must replace the pending write of another.
     running.handle().write_with_retries("the link's address", move || {
-        bitcraps_host::host_options::update(&data_dir, ADDRESS_FILE, &authority)
+        bitcraps_store::host_options::update(&data_dir, ADDRESS_FILE, &authority)
     });
     address.replaces(previous, &address.candidates()).then(|| previous.to_owned())
 }
@@ -458,9 +458,9 @@ fn is_local_host(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::gateway::Routes;
+    use bitcraps_api::gateway::Routes;
+    use bitcraps_api::ticket::{Invitation, Ticket};
     use bitcraps_protocol::wire::{Hash, List, Text};
-    use bitcraps_tokio::ticket::{Invitation, Ticket};
 
     use super::*;
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_host::api::{EntryView, GameView, HistoryCursor, HistoryQuery};
+use bitcraps_api::GameView;
+use bitcraps_host::api::{EntryView, HistoryCursor, HistoryQuery};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::host::{Income, Movement, MovementKind};
 use bitcraps_tokio::api_client::Client;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bitcraps_host::api::{GameView, RankView};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_api::{GameView, RankView};
+use bitcraps_host::config::Settings;
+use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 

@@ -4,11 +4,11 @@
 use std::io::ErrorKind;
 
 use anyhow::Context as _;
-use bitcraps_host::data_dir::layout::{EARLIER_NIGHTS, RECOVERED_NIGHTS};
-use bitcraps_host::nights_file::{decode, encode};
-use bitcraps_host::user_file;
+use bitcraps_api::user_file;
 use bitcraps_protocol::night::director::Director;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::data_dir::layout::{EARLIER_NIGHTS, RECOVERED_NIGHTS};
+use bitcraps_store::nights_file::{decode, encode};
 
 const FILE: &str = "nights";
 /// The size limit. A hundred nights with the most players take 5 MB.

@@ -3,17 +3,17 @@
 use std::path::Path;
 
 use anyhow::bail;
+use bitcraps_api::gateway::IrohEndpoint;
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_host::api::{RadioCode, RadioCodeError, RadioOffer};
-use bitcraps_host::gateway::IrohEndpoint;
+use bitcraps_host::config::{Settings, Source};
+use bitcraps_host::net::via::Via;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::wire::ArmorError;
+use bitcraps_store::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::api_client::ClientError;
-use bitcraps_tokio::config::{Settings, Source};
-use bitcraps_tokio::data_dir::{DataDir, read_genesis};
-use bitcraps_tokio::fetch::fetch_genesis_via;
-use bitcraps_tokio::internet::Via;
-use bitcraps_tokio::radio;
-use bitcraps_tokio::ticket::RoutedTicket;
+use bitcraps_tokio_node::fetch::fetch_genesis_via;
+use bitcraps_tokio_node::radio;
 
 use crate::cli::exit::Usage;
 use crate::cli::output::aside;

@@ -3,9 +3,11 @@
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
-use bitcraps_host::api::{OperationRequest, TransactionState};
+use bitcraps_api::group::ClaimState;
+use bitcraps_api::{OperationRequest, TransactionState};
+use bitcraps_host::launch::group::GroupClaim;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::runtime::{ClaimState, GroupClaim, Running};
+use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 

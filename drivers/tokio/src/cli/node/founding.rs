@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use bitcraps_host::api::{ChangesView, ConditionView, OlderValidatorView};
+use bitcraps_api::{ChangesView, ConditionView, OlderValidatorView};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_store::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 
 use super::validators;
 use crate::cli::output::aside;

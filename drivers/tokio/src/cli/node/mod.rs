@@ -11,30 +11,31 @@ pub(crate) mod validators;
 use std::pin::pin;
 use std::time::Duration;
 
-use bitcraps_host::api::TrustView;
-use bitcraps_host::gateway::Routes;
-use bitcraps_host::launch::preflight::Role;
+use bitcraps_api::TrustView;
+use bitcraps_api::gateway::Routes;
+use bitcraps_host::config::Settings;
+use bitcraps_host::launch::redeem::Claim;
 use bitcraps_host::net::tcp::Limits;
-use bitcraps_host::rescue::{Start, clear_acceptance};
+use bitcraps_host::net::via::Via;
 use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::node::Abstention;
-use bitcraps_tokio::backup::target;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::internet::Via;
-use bitcraps_tokio::runtime::{Claim, Identity, Running};
-use bitcraps_tokio::web::fingerprint;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::rescue::{Start, clear_acceptance};
+use bitcraps_store::role::Role;
+use bitcraps_tokio_node::backup::target;
+use bitcraps_tokio_node::runtime::Running;
+use bitcraps_tokio_node::web::fingerprint;
 use serde::Serialize;
 use tokio::time::timeout;
 
 use self::arrival::Arrival;
 use super::exit::Stopped;
-use super::keys;
-use super::log_target;
 use super::output::names::short;
 use super::output::{Output, abstention, aside, quantity};
 use super::restore::{advice, backup_wait};
 use super::sys::{Signals, supervisor};
+use super::{keys, log_target};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use bitcraps_host::runtime::Activity;
 use bitcraps_host::{Exit, Handle};
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use futures_util::future::join;
 use tokio::signal::ctrl_c;
 use tokio::sync::oneshot;

@@ -3,15 +3,13 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use bitcraps_host::api::{
-    self, ApplicantView, Applications, ChangesView, ProposalView, StatusView, TrustView,
-};
+use bitcraps_api::{ApplicantView, Applications, ChangesView, ProposalView, StatusView, TrustView};
+use bitcraps_host::config::Settings;
 use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::identity::Epoch;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 
 use crate::cli::exit::Usage;
 use crate::cli::log_target;
@@ -80,7 +78,7 @@ pub(crate) async fn report(
 /// Returns what [`trust`] depends on, without reading a file.
 fn trust_inputs(handle: &Handle) -> (Epoch, Option<TrustView>) {
     let status = handle.status();
-    (status.epoch, api::status(&status).trust())
+    (status.epoch, bitcraps_api::status(&status).trust())
 }
 
 /// Lists the applications on which the validator `own` has yet to decide, each with its command.
@@ -176,7 +174,7 @@ pub(crate) fn trust(running: &Running) -> Option<TrustView> {
     if milestone.is_some_and(|milestone| status.epoch < milestone.epoch) {
         return None;
     }
-    api::status(&status).trust()
+    bitcraps_api::status(&status).trust()
 }
 
 pub(crate) fn sentences(trust: &TrustView) -> String {

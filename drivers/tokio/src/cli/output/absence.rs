@@ -1,6 +1,6 @@
 //! Describes unreachable peers and validators.
 
-use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
+use bitcraps_api::{AwayView, ConditionView, UnreachableView};
 use bitcraps_tokio::api_client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 

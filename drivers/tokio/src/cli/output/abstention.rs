@@ -1,6 +1,6 @@
 //! Corrects the core's advice for a validator that has lost its journal.
 
-use bitcraps_host::api::ConditionView;
+use bitcraps_api::ConditionView;
 use bitcraps_protocol::node::Abstention;
 
 /// Corrects the core's advice in `text` for a validator that abstains with

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_host::api::{ConditionView, DiagnosticView, UndecidedView};
+use bitcraps_api::{ConditionView, DiagnosticView, UndecidedView};
 use jiff::ZonedDateTime;
 
 use super::absence::local_time;

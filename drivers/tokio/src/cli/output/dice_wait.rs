@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::ConditionView;
+use bitcraps_api::ConditionView;
 use bitcraps_tokio::api_client::Client;
 
 use super::absence;

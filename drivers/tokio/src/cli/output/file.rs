@@ -4,9 +4,9 @@ use std::path::Path;
 use std::{fs, io};
 
 use anyhow::Context as _;
-use bitcraps_host::output_file;
-pub(crate) use bitcraps_host::output_file::has_marks;
-use bitcraps_tokio::data_dir::write_whole;
+use bitcraps_api::output_file;
+pub(crate) use bitcraps_api::output_file::has_marks;
+use bitcraps_store::data_dir::write_whole;
 
 use super::{aside, plain};
 

@@ -1,7 +1,7 @@
 //! Text about a hosted table's state, and about the steps that it takes by itself. It needs only a
 //! player's views, so it works on light nodes too.
 
-use bitcraps_host::api::{HostedSummary, PlayerView, StandingView};
+use bitcraps_api::{HostedSummary, PlayerView, StandingView};
 
 use super::grouped;
 use super::names::{bet_name, who};

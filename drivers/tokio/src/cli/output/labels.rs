@@ -11,11 +11,11 @@ use super::names::short;
 /// The time limit of a lookup. `status` has to work while the node is stuck.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(crate) use bitcraps_host::api::UNNAMED_HOST;
+pub(crate) use bitcraps_api::names::UNNAMED_HOST;
 
 /// The labels of some accounts.
 #[derive(Debug, Default)]
-pub(crate) struct Labels(bitcraps_host::api::names::Labels);
+pub(crate) struct Labels(bitcraps_api::names::Labels);
 
 impl Labels {
     /// Fetches the labels of these public keys. If that fails, short keys stand in for them.

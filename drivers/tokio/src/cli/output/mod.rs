@@ -18,10 +18,10 @@ pub(crate) mod words;
 use std::io::{self, IsTerminal as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub(crate) use bitcraps_host::rescue::grouped;
+use bitcraps_api::user_text;
+pub(crate) use bitcraps_api::user_text::line as plain;
 use bitcraps_host::sys::output::{self, Stream};
-use bitcraps_host::user_text;
-pub(crate) use bitcraps_host::user_text::line as plain;
+pub(crate) use bitcraps_store::rescue::grouped;
 use serde::Serialize;
 
 use super::shell::pasteable;

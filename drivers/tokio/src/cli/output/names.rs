@@ -1,6 +1,6 @@
 //! The display names of keys, players and bets.
 
-use bitcraps_host::api::PlayerView;
+use bitcraps_api::PlayerView;
 use bitcraps_protocol::craps::{Bet, Number};
 
 use super::plain;

@@ -1,6 +1,6 @@
 //! The state of the Bluetooth radio, as `status` and `doctor` show it.
 
-use bitcraps_host::api::{AdapterView, BluetoothView, NearbyNodeView};
+use bitcraps_api::{AdapterView, BluetoothView, NearbyNodeView};
 
 use super::words;
 

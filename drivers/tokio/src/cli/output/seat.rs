@@ -1,6 +1,6 @@
 //! Text for players: roll results, their position, and a one-screen view of the table.
 
-use bitcraps_host::api::{PlayerView, RolledView, SeatView, TableView};
+use bitcraps_api::{PlayerView, RolledView, SeatView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
 
 use super::labels::Labels;

@@ -2,11 +2,10 @@
 
 use std::fmt::Write as _;
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{DiceView, GatewayView, RouteView};
-use bitcraps_host::api::{
-    HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
-    TransactionState, TransactionView,
+use bitcraps_api::night::counted;
+use bitcraps_api::{
+    DiceView, GatewayView, HostedSummary, MarkView, Path, PeerView, PluginView, RouteView,
+    SeatView, StatusView, TableView, TransactionState, TransactionView,
 };
 use jiff::Timestamp;
 use jiff::tz::TimeZone;

@@ -4,29 +4,28 @@ use std::fmt::Display;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use bitcraps_host::Identity;
-use bitcraps_host::api::{CauseCode, CheckView, Code, RequestError};
-use bitcraps_host::backup::Target;
-use bitcraps_host::config::Source;
-use bitcraps_host::identity::IdentityError;
-use bitcraps_host::journal::REPAIR_ADVICE;
-use bitcraps_host::launch::preflight::Role;
-use bitcraps_host::lock::{Lock, LockError};
-use bitcraps_host::rescue::{
+use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_host::api::CheckView;
+use bitcraps_host::config::{Settings, Source};
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_store::Identity;
+use bitcraps_store::backup::Target;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::identity::IdentityError;
+use bitcraps_store::journal::REPAIR_ADVICE;
+use bitcraps_store::lock::{Lock, LockError};
+use bitcraps_store::rescue::{
     Diagnosis, Guide, Key, Move, Notice, Privacy, Problem, Refusal, Start, is_game,
 };
-use bitcraps_protocol::identity::Keypair;
+use bitcraps_store::role::Role;
 use bitcraps_tokio::api_client::ClientError;
-use bitcraps_tokio::backup::{target, unix_seconds};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::{DataDir, DataDirError};
+use bitcraps_tokio_node::backup::{target, unix_seconds};
 
 use super::backup_wait;
 use crate::cli::exit::{Unsafe, Usage, cause, sentence};
-use crate::cli::keys;
 use crate::cli::output::aside;
-use crate::cli::shell;
 use crate::cli::suspended::Suspended;
+use crate::cli::{keys, shell};
 
 /// Returns a guide that knows no settings.
 pub(crate) fn guide(data_dir: &DataDir) -> Guide<'_> {

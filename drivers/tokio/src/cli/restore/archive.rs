@@ -5,12 +5,12 @@ use std::io::{self, Read, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use bitcraps_host::identity::IdentityError;
-use bitcraps_host::rescue::{ImportError, Imported, Staging, portable};
-use bitcraps_host::{Identity, backup, files};
 use bitcraps_protocol::identity::{Keypair, PeerId};
-use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::data_dir::{DataDir, DataDirError};
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::identity::IdentityError;
+use bitcraps_store::rescue::{ImportError, Imported, Staging, portable};
+use bitcraps_store::{Identity, backup, files};
+use bitcraps_tokio_node::backup::unix_seconds;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;

@@ -7,10 +7,11 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use bitcraps_host::backup::{self, Directory, Target as _, location};
-use bitcraps_tokio::backup::{Backups, FINAL_TIMEOUT};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_host::config::Settings;
+use bitcraps_store::backup;
+use bitcraps_store::backup::{Directory, Target as _, location};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::backup::{Backups, FINAL_TIMEOUT};
 use futures_util::future::join;
 use tokio::signal::ctrl_c;
 use tokio::task::JoinSet;

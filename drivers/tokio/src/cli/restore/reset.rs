@@ -3,12 +3,12 @@
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::launch::successor::last_final;
-use bitcraps_host::lock::Lock;
 use bitcraps_host::runtime::old_branch;
-use bitcraps_host::{Identity, journal};
 use bitcraps_protocol::chain::Finality;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::lock::Lock;
+use bitcraps_store::{Identity, journal};
 use serde::Serialize;
 
 use crate::cli::exit::Unsafe;

@@ -5,9 +5,8 @@ mod stop;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{
-    ChatRequest, Code, EventView, HostedSummary, NightRequest, OperationRequest, PlayerView,
-};
+use bitcraps_api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest, PlayerView};
+use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{

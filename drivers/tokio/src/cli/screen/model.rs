@@ -6,9 +6,10 @@ pub(super) mod night;
 pub(super) mod position;
 mod stake;
 
-use bitcraps_host::api::{
-    ConditionView, HostedSummary, LineView, NightRequest, OperationRequest, PlayerView, TableView,
+use bitcraps_api::{
+    ConditionView, HostedSummary, LineView, OperationRequest, PlayerView, TableView,
 };
+use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::craps::{Bet, BetChoice};
 
 use self::night::{Night, Page};

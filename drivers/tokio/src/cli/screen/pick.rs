@@ -1,9 +1,9 @@
 //! Searches bets by name prefix or by their spoken name, with an optional amount.
 
-use bitcraps_host::api::PlayerView;
+use bitcraps_api::PlayerView;
+use bitcraps_practice::strategy::calls;
 use bitcraps_protocol::craps::spoken::{self, Typed};
 use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
-use bitcraps_tokio::strategy::calls;
 
 use crate::cli::output::grouped;
 use crate::cli::output::names::bet_name;

@@ -6,8 +6,8 @@ use std::io::{self, IsTerminal as _};
 use std::thread;
 use std::time::Instant;
 
-use bitcraps_host::api::{CauseCode, ChatRequest, HostedSummary, OperationRequest, table_named};
-use bitcraps_host::saved_text;
+use bitcraps_api::{CauseCode, ChatRequest, HostedSummary, OperationRequest, saved_text};
+use bitcraps_host::api::table_named;
 use bitcraps_protocol::craps::spoken;
 use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;

@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use bitcraps_api::seat::Sight;
-use bitcraps_host::api::{ConditionView, LineView, OperationRequest, TableSummary, TableView};
+use bitcraps_api::{ConditionView, LineView, OperationRequest, TableSummary, TableView};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::craps::{

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView};
+use bitcraps_api::{OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::ClientError;
 use tokio::time::{sleep, timeout};
 

@@ -1,6 +1,6 @@
 //! `cancel`: withdraws pending transactions.
 
-use bitcraps_host::api::{TransactionState, TransactionView};
+use bitcraps_api::{TransactionState, TransactionView};
 
 use crate::cli::output::names::short;
 use crate::cli::session::Session;

@@ -5,11 +5,12 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use anyhow::ensure;
+use bitcraps_api::{Code, user_text};
+use bitcraps_host::api;
 use bitcraps_host::api::{
-    self, Code, EntryView, HISTORY_LAST, HistoryCursor, HistoryQuery, HistoryView, LedgerView,
-    ResultView, SessionView,
+    EntryView, HISTORY_LAST, HistoryCursor, HistoryQuery, HistoryView, LedgerView, ResultView,
+    SessionView,
 };
-use bitcraps_host::user_text;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -42,12 +43,12 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
     // An export has everything, unless a range is given.
     let since = since.or((csv && last.is_none()).then_some(0));
     let player = match player {
-        Some(name) if api::names::is_label(&name) => {
+        Some(name) if bitcraps_api::names::is_label(&name) => {
             Some(session.client.account(&name).await?.peer)
         }
         other => other,
     };
-    let player = player.map(|player| api::parse_peer(&player)).transpose();
+    let player = player.map(|player| bitcraps_api::parse_peer(&player)).transpose();
     let query = HistoryQuery {
         table,
         last: last.map(|last| usize::try_from(last).unwrap_or(usize::MAX)),

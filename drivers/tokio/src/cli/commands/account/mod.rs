@@ -5,7 +5,7 @@ pub(crate) mod history;
 pub(crate) mod rebuy;
 pub(crate) mod receipt;
 
-use bitcraps_host::api::{OperationRequest, names, parse_peer};
+use bitcraps_api::{OperationRequest, names, parse_peer};
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::identity::{Address, ProofOfWork};
 

@@ -1,7 +1,7 @@
 //! `rebuy`: a player's request for more chips.
 
 use anyhow::bail;
-use bitcraps_host::api::{CauseCode, OperationRequest};
+use bitcraps_api::{CauseCode, OperationRequest};
 use bitcraps_protocol::chain::game::GameRejection;
 
 use crate::cli::args::game::Rebuy;

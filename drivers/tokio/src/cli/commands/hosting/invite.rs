@@ -1,7 +1,9 @@
 //! `invite`: creates tickets.
 
 use anyhow::bail;
-use bitcraps_host::api::{GroupInvitationView, GroupRenewal, InvitationRequest};
+use bitcraps_api::InvitationRequest;
+use bitcraps_api::group::GroupInvitationView;
+use bitcraps_host::api::GroupRenewal;
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 

@@ -6,9 +6,7 @@ use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::api::{
-    self, CauseCode, ChangeRequest, ChangesView, ProposalStage, ProposalView,
-};
+use bitcraps_api::{CauseCode, ChangeRequest, ChangesView, ProposalStage, ProposalView};
 use bitcraps_tokio::api_client::Client;
 use tokio::time::{Instant, sleep};
 
@@ -145,7 +143,7 @@ fn has_joined(before: &ChangesView, after: &ChangesView, who: &str) -> bool {
 
 /// Returns whether `who` is the address, key, key prefix, label or name of an account.
 fn is_meant(who: &str, peer: &str, called: &str) -> bool {
-    if let Ok(key) = api::parse_peer(who.trim()) {
+    if let Ok(key) = bitcraps_api::parse_peer(who.trim()) {
         return key.to_string() == peer;
     }
     let (who, called) = (who.trim().to_lowercase(), called.to_lowercase());

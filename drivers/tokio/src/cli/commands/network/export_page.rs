@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use bitcraps_host::user_file;
-use bitcraps_tokio::web::{export_page, fingerprint, page_files};
+use bitcraps_api::user_file;
+use bitcraps_tokio_node::web::{export_page, fingerprint, page_files};
 use serde::Serialize;
 
 use crate::cli::exit::Usage;

@@ -7,9 +7,9 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::num::NonZeroU32;
 use std::path::Path;
 
+use bitcraps_api::user_file;
 use bitcraps_gateway::{Acme, Config, Gateway, LETS_ENCRYPT};
-use bitcraps_host::user_file;
-use bitcraps_tokio::web::{fingerprint, page_response};
+use bitcraps_tokio_node::web::{fingerprint, page_response};
 use serde::Serialize;
 
 use self::token::Token;

@@ -11,17 +11,16 @@ mod successor;
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{
-    ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
-};
+use bitcraps_api::night::counted;
+use bitcraps_api::{ApplicationStage, ChangeRequest, ChangesView, ProposalStage, StatusView};
+use bitcraps_host::api::NewKeyRequest;
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;
 
 use self::change::Consent;

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_tokio::lan::{self, Found, Tables};
-use bitcraps_tokio::radio::{self, Heard};
+use bitcraps_host::net::lan;
+use bitcraps_host::net::lan::{Found, Tables};
+use bitcraps_tokio_node::radio;
+use bitcraps_tokio_node::radio::Heard;
 use serde::Serialize;
 
 use crate::cli::output::Output;

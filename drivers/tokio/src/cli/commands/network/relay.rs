@@ -1,11 +1,11 @@
 //! `relay`: forwards a network's messages until it receives a signal.
 
-use bitcraps_host::api::night::counted;
+use bitcraps_api::night::counted;
+use bitcraps_api::ticket::{RoutedTicket, Ticket};
+use bitcraps_host::config::{Settings, Source};
 use bitcraps_host::net::tcp::Limits;
-use bitcraps_tokio::config::{Settings, Source};
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
-use bitcraps_tokio::ticket::{RoutedTicket, Ticket};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::runtime::Running;
 
 use crate::cli::args::Join;
 use crate::cli::exit::Usage;

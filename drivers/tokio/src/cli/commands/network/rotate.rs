@@ -2,7 +2,8 @@
 
 use std::io::{self, IsTerminal as _};
 
-use bitcraps_host::api::{ConditionView, MemberView, NewKeyRequest, NewKeyView, RotationRequest};
+use bitcraps_api::{ConditionView, RotationRequest};
+use bitcraps_host::api::{MemberView, NewKeyRequest, NewKeyView};
 
 use crate::cli::output::labels::Labels;
 use crate::cli::output::{aside, names};

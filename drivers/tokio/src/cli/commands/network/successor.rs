@@ -3,19 +3,21 @@
 
 use std::path::Path;
 
-use bitcraps_host::Identity;
-use bitcraps_host::api::names::Directory;
-use bitcraps_host::api::{self, GroupTerms, PersonView, TrustView};
-use bitcraps_host::launch::successor::{self, Comparison, LastFinal};
-use bitcraps_host::user_file;
+use bitcraps_api::names::Directory;
+use bitcraps_api::ticket::Invitation;
+use bitcraps_api::{PersonView, TrustView, user_file};
+use bitcraps_host::api::GroupTerms;
+use bitcraps_host::launch::successor;
+use bitcraps_host::launch::successor::Comparison;
 use bitcraps_protocol::chain::{
     Heir, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession, SuccessionError,
 };
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{Text, limits};
-use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
-use bitcraps_tokio::ticket::Invitation;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::{DataDir, read_genesis, write_whole};
+use bitcraps_store::history::LastFinal;
 use serde::Serialize;
 
 use crate::cli::args::{FoundSuccessor, JoinSuccessor, Successor, SuccessorFile};
@@ -97,7 +99,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Successor, output: Output) -> any
     match command {
         Successor::Found(arguments) => found(data_dir, arguments, output),
         Successor::Verify { source, account } => {
-            let account = account.map(|it| api::parse_peer(&it)).transpose();
+            let account = account.map(|it| bitcraps_api::parse_peer(&it)).transpose();
             let account = account.map_err(|failure| Usage(failure.message))?;
             let succession = decode(&read(&source.file, SUCCESSION_BYTES)?)?;
             let view = examine(data_dir, &succession, trusted(data_dir, &source)?, account)?;

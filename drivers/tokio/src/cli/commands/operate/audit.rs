@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::io::Write as _;
 
-use bitcraps_host::Identity;
-use bitcraps_tokio::audit;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_host::observe::audit;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;
 
 use crate::cli::args::Audit;
@@ -41,7 +41,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Audit, output: Output) -> anyhow:
             *view.events.entry(kind.unwrap_or_default()).or_default() += 1;
             if matches!(command, Audit::Export) && broken_pipe.is_ok() {
                 let text = line.rsplit_once(' ').map_or(line, |(text, _)| text);
-                broken_pipe = writeln!(out, "{}", bitcraps_host::user_text::json(text));
+                broken_pipe = writeln!(out, "{}", bitcraps_api::user_text::json(text));
             }
         });
     drop(out);

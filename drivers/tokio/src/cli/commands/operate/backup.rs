@@ -7,18 +7,19 @@ mod prune;
 
 use std::path::Path;
 
-use bitcraps_host::backup::location::{Concern, Location};
-use bitcraps_host::backup::{
-    self, Backup, Catalog, Created, Directory, Intact, Kind, Listing, Restore, Retention, Subject,
-    Target, Unusable,
-};
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::Restorer;
+use bitcraps_host::config::Settings;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::backup::{target, unix_seconds};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::backup;
+use bitcraps_store::backup::location::{Concern, Location};
+use bitcraps_store::backup::{
+    Backup, Catalog, Created, Directory, Intact, Kind, Listing, Restore, Retention, Subject,
+    Target, Unusable,
+};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::Restorer;
+use bitcraps_tokio_node::backup::{target, unix_seconds};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;

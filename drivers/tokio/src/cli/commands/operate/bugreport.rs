@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use bitcraps_host::config::Overrides;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::config::Overrides;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio_node::backup::unix_seconds;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;

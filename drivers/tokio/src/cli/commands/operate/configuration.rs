@@ -1,8 +1,8 @@
 //! `config …`: shows and validates the settings, and prints a template.
 
-use bitcraps_tokio::backup::target;
-use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
-use bitcraps_tokio::plugin;
+use bitcraps_host::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
+use bitcraps_tokio_node::backup::target;
+use bitcraps_tokio_node::plugin;
 use clap::{Command, CommandFactory as _};
 use serde::Serialize;
 use serde_json::json;

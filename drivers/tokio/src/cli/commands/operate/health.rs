@@ -1,6 +1,7 @@
 //! `health`: reports the node's health through the exit code.
 
-use bitcraps_host::api::{CheckView, HealthView, ReasonView};
+use bitcraps_api::ReasonView;
+use bitcraps_host::api::{CheckView, HealthView};
 use serde::Serialize;
 
 use crate::cli::args::Probe;

@@ -2,15 +2,16 @@
 
 use std::io::{self, IsTerminal as _};
 
-use bitcraps_host::identity::{Cost, Passphrase, given_passphrase, read_passphrase};
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::ExistingKey;
-use bitcraps_host::saved_text::decoded;
-use bitcraps_host::{Identity, user_file};
+use bitcraps_api::saved_text::decoded;
+use bitcraps_api::user_file;
+use bitcraps_host::config::Settings;
 use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::identity::ProofOfWork;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::identity::{Cost, Passphrase, given_passphrase, read_passphrase};
+use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::ExistingKey;
 use serde::Serialize;
 use zeroize::Zeroizing;
 

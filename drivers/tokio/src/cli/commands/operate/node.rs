@@ -1,7 +1,7 @@
 //! `node`: runs the node of a data directory until it receives a signal.
 
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_host::config::Settings;
+use bitcraps_store::data_dir::DataDir;
 
 use crate::cli::args::NodeArgs;
 use crate::cli::node::{founding, serve};

@@ -1,6 +1,6 @@
 //! `store reset`.
 
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 
 use crate::cli::output::{Output, quantity};
 use crate::cli::restore::reset::reset;

@@ -1,9 +1,9 @@
 //! `status`: the state of the node and its network.
 
-use bitcraps_host::api::{
+use bitcraps_api::{
     ApplicantView, ApplicationView, CauseCode, ConditionView, DiagnosticView, ReasonView,
 };
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 use jiff::ZonedDateTime;
 use serde::Serialize;
 

@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::journal::{self, Findings, Repair};
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::Problem;
+use bitcraps_host::config::Settings;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal;
+use bitcraps_store::journal::{Findings, Repair};
+use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::Problem;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::sleep;

@@ -1,6 +1,7 @@
 //! `chat`: messages at a table or with a peer.
 
-use bitcraps_host::api::{CauseCode, ChatRequest, EventView, LineView, parse_peer, table_named};
+use bitcraps_api::{CauseCode, ChatRequest, EventView, LineView, parse_peer};
+use bitcraps_host::api::table_named;
 use bitcraps_tokio::api_client::{Client, Events};
 use tokio::signal::ctrl_c;
 

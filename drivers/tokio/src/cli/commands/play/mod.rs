@@ -5,9 +5,10 @@ pub(crate) mod hand;
 pub(crate) mod odds;
 pub(crate) mod take_break;
 
-use bitcraps_host::api::{IdempotencyKey, OperationRequest};
+use bitcraps_api::OperationRequest;
+use bitcraps_host::api::IdempotencyKey;
+use bitcraps_practice::strategy::calls;
 use bitcraps_protocol::craps::{Chips, Number};
-use bitcraps_tokio::strategy::calls;
 
 use crate::cli::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
 use crate::cli::exit::Usage;

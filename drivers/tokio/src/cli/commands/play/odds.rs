@@ -1,6 +1,6 @@
 //! `odds`: the exact odds and house edge of bets.
 
-use bitcraps_host::api::{OddsView, Share};
+use bitcraps_api::{OddsView, Share};
 use bitcraps_protocol::craps::spoken::whole_bet;
 
 use crate::cli::exit::Usage;

@@ -1,11 +1,11 @@
 //! `join`: joins a network with a ticket or link, and runs the node until it receives a signal.
 
+use bitcraps_api::ticket::{GroupTicket, RoutedTicket};
 use bitcraps_host::api::{RadioOffer, apply_on_start};
+use bitcraps_host::config::Settings;
 use bitcraps_host::runtime::old_branch;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
-use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::runtime::Running;
 use jiff::Timestamp;
 
 use crate::cli::args::JoinAs;

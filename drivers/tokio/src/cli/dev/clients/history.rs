@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::journal;
 use bitcraps_protocol::chain::{Body, Operation};
 use bitcraps_protocol::journal::Entry;
+use bitcraps_store::journal;
 use serde::Serialize;
 
 use crate::cli::args::Fault;

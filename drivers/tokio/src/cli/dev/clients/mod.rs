@@ -11,10 +11,10 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::Identity;
-use bitcraps_host::api::{OperationRequest, TransactionState};
+use bitcraps_api::{OperationRequest, TransactionState};
 use bitcraps_protocol::chain::rules::FIRST;
 use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_store::Identity;
 use bitcraps_tokio::api_client::Client;
 use futures_util::future::try_join_all;
 use serde::Serialize;

@@ -2,7 +2,7 @@
 
 pub(crate) mod stored;
 
-use bitcraps_host::api::{GameView, RankView, StandingsView};
+use bitcraps_api::{GameView, RankView, StandingsView};
 use ratatui::text::Span;
 
 use super::{honours, scores, tournament};
@@ -135,7 +135,7 @@ pub(crate) fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::api::night::{NightResults, NightView};
+    use bitcraps_api::night::{NightResults, NightView};
     use bitcraps_protocol::identity::PeerId;
     use serde_json::json;
 

@@ -1,12 +1,13 @@
 //! Standings from the journal: those of earlier nights, and those of a node that is not running.
 
-use bitcraps_host::api::names::Directory;
-use bitcraps_host::api::night::NightResults;
-use bitcraps_host::api::{self, GameView, RankView, StandingsView};
-use bitcraps_host::launch::successor::{LastFinal, last_final};
-use bitcraps_host::{Identity, journal, night_starts};
+use bitcraps_api::names::Directory;
+use bitcraps_api::night::NightResults;
+use bitcraps_api::{GameView, RankView, StandingsView};
+use bitcraps_host::launch::successor::last_final;
 use bitcraps_protocol::time::BlockTime;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::history::{LastFinal, night_starts};
+use bitcraps_store::{Identity, journal};
 
 use crate::cli::game::find::default_host;
 
@@ -26,9 +27,12 @@ pub(crate) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Opt
     let host = match host {
         Some(host) => Directory::of(&state).find(host)?,
         None if state.game(&own).is_some() => own,
-        None => api::parse_peer(&default_host(&api::list_games(&state, own)?, &own.to_string())?)?,
+        None => bitcraps_api::parse_peer(&default_host(
+            &bitcraps_api::list_games(&state, own)?,
+            &own.to_string(),
+        )?)?,
     };
-    Ok(Some(api::find_game(&state, host, header.time)?))
+    Ok(Some(bitcraps_api::find_game(&state, host, header.time)?))
 }
 
 /// Names the players whom the host has forgotten, and adds their chips as of the last stored block.
@@ -50,12 +54,12 @@ pub(crate) fn describe_forgotten(data_dir: &DataDir, games: &mut [GameView]) -> 
 /// Returns the game at the end of each earlier night that the journal has, oldest first. Only
 /// `tonight` is exact.
 pub(crate) fn earlier_nights(data_dir: &DataDir, game: &GameView) -> anyhow::Result<Vec<GameView>> {
-    let host = api::parse_peer(&game.host.peer)?;
+    let host = bitcraps_api::parse_peer(&game.host.peer)?;
     let journal = journal::directory(data_dir.directory());
     let mut nights = Vec::new();
     night_starts(&journal, &data_dir.genesis()?, host, |before, after| {
         // The time only decides whether the invitation has expired.
-        let view = |state| api::find_game(state, host, BlockTime(0)).ok();
+        let view = |state| bitcraps_api::find_game(state, host, BlockTime(0)).ok();
         let ended = view(before).zip(view(after)).filter(|(before, _)| before.night < game.night);
         nights.extend(ended.map(|(before, after)| complete(before, &after)));
     })?;

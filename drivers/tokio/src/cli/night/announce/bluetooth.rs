@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use bitcraps_host::api::RadioCode;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::sleep;

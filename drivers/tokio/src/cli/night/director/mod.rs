@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{CauseCode, Code, GroupRenewal, PendingCommand, RequestError};
+use bitcraps_api::{CauseCode, Code, RequestError};
+use bitcraps_host::api::{GroupRenewal, PendingCommand};
 use bitcraps_host::runtime::records::NightStart;
 use bitcraps_protocol::night::NightHost;
 use bitcraps_protocol::night::director::{ChoiceError, Director};
@@ -17,9 +18,9 @@ use bitcraps_protocol::night::host::{
     Command, Finished, Input, NextNight, Outcome, Setup, Shown, Step,
 };
 use bitcraps_protocol::time::Time;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use futures_channel::oneshot;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
+use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::chain::TableEntry;
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::night::host::{Link, Request, Sight};
 use bitcraps_protocol::node::Node;
-use bitcraps_tokio::runtime::Running;
+use bitcraps_tokio_node::runtime::Running;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::cli::night::signal;

@@ -1,6 +1,6 @@
 //! The words for the host: its machine's refusals and news.
 
-use bitcraps_host::api::{CauseCode, Code, RequestError};
+use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::night::director::ChoiceError;
 use bitcraps_protocol::night::host::News;
 

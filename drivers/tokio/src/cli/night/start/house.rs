@@ -1,11 +1,12 @@
 //! The house rules of a hosted game, which last until the host names others.
 
+use bitcraps_api::house::House;
 use bitcraps_host::api::check_window;
-use bitcraps_host::data_dir::layout::NIGHT_RULES;
-use bitcraps_host::host_options::{self, HostOption};
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::house::House;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::data_dir::layout::NIGHT_RULES;
+use bitcraps_store::host_options;
+use bitcraps_store::host_options::HostOption;
 
 use super::long_shots::without_additions;
 use crate::cli::args::HouseOptions;

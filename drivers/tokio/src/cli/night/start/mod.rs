@@ -13,22 +13,20 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::api::names::visible;
-use bitcraps_host::api::{
-    GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest, PersonView, TableView,
-    bank_name,
-};
-use bitcraps_host::clock::unix_ms;
-use bitcraps_host::host_options;
+use bitcraps_api::names::visible;
+use bitcraps_api::{GameView, OperationRequest, PersonView, TableView};
+use bitcraps_host::api::{GroupRenewal, GroupTerms, HistoryQuery, bank_name};
 use bitcraps_host::runtime::Handle;
+use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::director::{Director, Lobby, Settings as NightOptions};
 use bitcraps_protocol::night::has_fair_limits;
 use bitcraps_protocol::night::host::NextNight;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::host_options;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use self::house::HouseRules;

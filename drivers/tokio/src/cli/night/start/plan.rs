@@ -148,7 +148,7 @@ fn small_buy_in(buy_in: u64, minimum: u64) -> String {
 #[cfg(test)]
 mod tests {
     use bitcraps_protocol::craps::{Bet, Chips, Dice, Moment, Player, RollTicket, Table};
-    use bitcraps_tokio::data_dir::DataDir;
+    use bitcraps_store::data_dir::DataDir;
     use clap::Parser;
 
     use super::*;

@@ -1,11 +1,12 @@
 //! Records the options and the house rules of a start. The chain forgets a table's rules when it
 //! closes.
 
-use bitcraps_host::data_dir::layout::NIGHT_RULES;
-use bitcraps_host::host_options::{self, HostOption, RULES_COPY};
+use bitcraps_api::house::House;
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::data_dir::{DataDir, DataDirError};
-use bitcraps_tokio::house::House;
+use bitcraps_store::data_dir::layout::NIGHT_RULES;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::host_options;
+use bitcraps_store::host_options::{HostOption, RULES_COPY};
 
 use super::HouseRules;
 use crate::cli::args::Host;

@@ -3,7 +3,7 @@
 //! An option that the last start had too asks for nothing, so the same command always resumes a
 //! night, whatever the host has changed in it since.
 
-use bitcraps_host::host_options::HostOption;
+use bitcraps_store::host_options::HostOption;
 
 use crate::cli::args::Host;
 use crate::cli::exit::Usage;

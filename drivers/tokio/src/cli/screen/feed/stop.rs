@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::{StatusView, night_records};
+use bitcraps_api::StatusView;
+use bitcraps_host::api::night_records;
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::Client;
-use bitcraps_tokio::data_dir::DataDir;
 use tokio::sync::mpsc::Sender;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_api::{GameView, OperationRequest};
 
 use super::Game;
 use super::position::Position;

@@ -1,6 +1,6 @@
 //! Maps key presses and pasted text to the screen's actions.
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::{KEYS, Mode, Notice, Request, Screen, Task, pick_at};
@@ -52,7 +52,7 @@ impl Screen {
 
     pub(in crate::cli::screen) fn paste(&mut self, pasted: &str) {
         let line = pasted.lines().map(str::trim).collect::<Vec<_>>().join(" ");
-        self.edit(|text| text.push_str(&bitcraps_host::user_text::line(&line)));
+        self.edit(|text| text.push_str(&bitcraps_api::user_text::line(&line)));
     }
 
     /// Edits the input text, if the mode has one.

@@ -3,8 +3,9 @@
 
 use std::time::Instant;
 
-use bitcraps_host::api::night::{BACK, BREAK};
-use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
+use bitcraps_api::night::{BACK, BREAK};
+use bitcraps_api::{GameView, OperationRequest};
+use bitcraps_host::api::NightRequest;
 use crossterm::event::KeyCode;
 
 use super::autoplay::Autoplay;

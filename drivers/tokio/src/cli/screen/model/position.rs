@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use bitcraps_host::api::GameView;
-use bitcraps_host::api::night::Tournament;
+use bitcraps_api::GameView;
+use bitcraps_api::night::Tournament;
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::identity::PeerId;
 

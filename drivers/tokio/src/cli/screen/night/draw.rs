@@ -2,7 +2,7 @@
 
 use std::iter::once;
 
-use bitcraps_host::api::GameView;
+use bitcraps_api::GameView;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::{Code, GameView};
+use bitcraps_api::{Code, GameView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;

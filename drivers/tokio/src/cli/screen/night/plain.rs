@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::REMATCH;
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_api::night::REMATCH;
+use bitcraps_api::{GameView, OperationRequest};
 use bitcraps_protocol::craps::Bet;
 use clap::{CommandFactory as _, Subcommand as _};
 use tokio::time::sleep;

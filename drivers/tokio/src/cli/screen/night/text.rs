@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use bitcraps_host::api::{GameView, RankView};
+use bitcraps_api::{GameView, RankView};
 
 use crate::cli::game::scores;
 use crate::cli::output::labels::has_name;

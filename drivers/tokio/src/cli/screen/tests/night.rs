@@ -1,9 +1,8 @@
 //! Re-buys, standings and the owner's tools.
 
-use bitcraps_api::HostingView;
-use bitcraps_host::api::night::NightResults;
-use bitcraps_host::api::night::{NightGoal, NightPlan};
-use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
+use bitcraps_api::night::{NightGoal, NightPlan, NightResults};
+use bitcraps_api::{GameView, HostingView, OperationRequest};
+use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::identity::PeerId;
 use crossterm::event::KeyCode;
 use serde_json::{Value, json};

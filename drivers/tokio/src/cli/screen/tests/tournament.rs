@@ -2,9 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_api::HostingView;
-use bitcraps_host::api::night::{Hold, HoldKind, NightPlan, NightResults};
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_api::night::{Hold, HoldKind, NightPlan, NightResults};
+use bitcraps_api::{GameView, HostingView, OperationRequest};
 use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};

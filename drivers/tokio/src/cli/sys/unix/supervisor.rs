@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use bitcraps_api::LifeView;
 use bitcraps_host::Handle;
-use bitcraps_host::api::{LifeView, Probe};
+use bitcraps_host::api::Probe;
 use sd_notify::{NotifyState, notify, watchdog_enabled};
 use tokio::time::sleep;
 

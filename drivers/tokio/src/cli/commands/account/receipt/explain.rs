@@ -1,8 +1,8 @@
 //! The conclusion of `verify`: what a receipt does and does not prove. `verify.py` prints the same
 //! text.
 
-use bitcraps_host::api::TrustView;
-use bitcraps_host::api::explain::{anchor, is_dealt};
+use bitcraps_api::TrustView;
+use bitcraps_api::explain::{anchor, is_dealt};
 use bitcraps_protocol::receipt::{Receipt, Trust};
 
 /// States what a valid receipt proves, and what remains a matter of trust.

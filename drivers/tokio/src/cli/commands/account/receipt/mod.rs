@@ -8,11 +8,10 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_host::api::{
-    self, FailedView, ReceiptView, TrustView, TrustedVerdict, check, decode_receipt,
+use bitcraps_api::saved_text::decoded;
+use bitcraps_api::{
+    FailedView, ReceiptView, TrustView, TrustedVerdict, check, decode_receipt, user_file,
 };
-use bitcraps_host::saved_text::decoded;
-use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
@@ -22,7 +21,7 @@ use bitcraps_protocol::receipt::{
     Trust,
 };
 use bitcraps_protocol::wire::{decode, is_cut_short};
-use bitcraps_tokio::data_dir::{DataDir, DataDirError, read_genesis};
+use bitcraps_store::data_dir::{DataDir, DataDirError, read_genesis};
 
 use crate::cli::args::{self, Roll};
 use crate::cli::exit::{No, Usage};
@@ -108,7 +107,7 @@ pub(crate) fn verify(
         trusted_genesis = find_genesis(data_dir, genesis.as_deref())?;
         Trust::Genesis(&trusted_genesis)
     };
-    let player = player.map(|player| api::parse_peer(&player)).transpose();
+    let player = player.map(|player| bitcraps_api::parse_peer(&player)).transpose();
     let player = player.map_err(|failure| Usage(failure.message))?;
     let asked = Asked {
         table: roll.map(|roll| TableId(roll.table)),
@@ -205,7 +204,7 @@ fn verdict_words(result: &TrustedVerdict, receipt: Option<&Receipt>, trust: Trus
     };
     if let Some(receipt) = receipt {
         for Passed { step, .. } in &verdict.passed {
-            line("ok", &step.to_string(), &api::explain::step(*step, receipt, trust));
+            line("ok", &step.to_string(), &bitcraps_api::explain::step(*step, receipt, trust));
         }
     }
     if let Some(FailedView { step, why }) = &verdict.failed {

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_host::api::explain::{anchor, is_dealt};
-use bitcraps_host::api::night::{Check, counted};
-use bitcraps_host::api::{FailedView, TrustView, parse_peer};
+use bitcraps_api::explain::{anchor, is_dealt};
+use bitcraps_api::night::{Check, counted};
+use bitcraps_api::{FailedView, TrustView, parse_peer};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{NightProof, ProofError, Report, Standing, Terms};
 use bitcraps_protocol::receipt::{Step, Trust};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;
 
 use super::{GENESIS_ADVICE, HEADER_ADVICE, find_genesis};

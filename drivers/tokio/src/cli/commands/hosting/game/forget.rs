@@ -1,7 +1,7 @@
 //! `game forget --absent`: frees the places of the members who have been away the longest.
 
 use anyhow::ensure;
-use bitcraps_host::api::{CauseCode, GameView, OperationRequest, RankView, TransactionView};
+use bitcraps_api::{CauseCode, GameView, OperationRequest, RankView, TransactionView};
 use serde::Serialize;
 
 use crate::cli::args::Change;

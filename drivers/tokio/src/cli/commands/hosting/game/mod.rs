@@ -7,9 +7,8 @@ mod plan;
 pub(crate) mod restore;
 
 use anyhow::bail;
-use bitcraps_host::api::{
-    CauseCode, GameView, IdempotencyKey, NightRequest, OperationRequest, parse_peer,
-};
+use bitcraps_api::{CauseCode, GameView, OperationRequest, parse_peer};
+use bitcraps_host::api::{IdempotencyKey, NightRequest};
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::api_client::Client;

@@ -4,12 +4,12 @@
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{Imported, Key, RestoreSource, Staging, Start};
-use bitcraps_host::{Identity, files};
-use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_host::config::Settings;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::{Imported, Key, RestoreSource, Staging, Start};
+use bitcraps_store::{Identity, files};
+use bitcraps_tokio_node::backup::unix_seconds;
 use serde_json::json;
 
 use crate::cli::exit::Usage;

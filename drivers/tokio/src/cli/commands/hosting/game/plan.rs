@@ -1,7 +1,8 @@
 //! The subcommands of `game` that ask the running `host` to change a night's plan, or to begin one.
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{CauseCode, NightRequest, NightSettings};
+use bitcraps_api::CauseCode;
+use bitcraps_api::night::counted;
+use bitcraps_host::api::{NightRequest, NightSettings};
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use crate::cli::game::condition::Condition;
@@ -106,7 +107,7 @@ mod tests {
     use std::cell::Cell;
     use std::future::ready;
 
-    use bitcraps_host::api::{Code, RequestError};
+    use bitcraps_api::{Code, RequestError};
 
     use super::*;
 

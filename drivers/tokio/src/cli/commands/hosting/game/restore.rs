@@ -2,16 +2,15 @@
 
 use std::path::Path;
 
-use bitcraps_host::Identity;
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_host::api::night_records;
-use bitcraps_host::backup;
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{Report, Request, RestoreSource, stored_addresses};
+use bitcraps_host::config::Settings;
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::data_dir::layout::NIGHT_RECORDS;
-use bitcraps_tokio::ticket::RoutedTicket;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::data_dir::layout::NIGHT_RECORDS;
+use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::{Report, Request, RestoreSource, stored_addresses};
+use bitcraps_store::{Identity, backup};
 use serde::Serialize;
 
 use crate::cli::args::game::GameRestore;

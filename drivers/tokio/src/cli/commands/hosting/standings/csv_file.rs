@@ -1,6 +1,6 @@
 //! `standings --csv`: the rows, places and figures of the screen, for a spreadsheet.
 
-use bitcraps_host::api::GameView;
+use bitcraps_api::GameView;
 
 use crate::cli::game::standings::Period;
 
@@ -33,7 +33,7 @@ pub(super) fn encode(sections: &[(String, &GameView, Period)]) -> anyhow::Result
                 section.clone(),
                 "player".to_owned(),
                 cell(row.place),
-                bitcraps_host::user_text::cell(&row.player.called),
+                bitcraps_api::user_text::cell(&row.player.called),
                 row.player.peer.clone(),
                 tonight(brought.copied().unwrap_or(0)),
                 row.bought_in.to_string(),

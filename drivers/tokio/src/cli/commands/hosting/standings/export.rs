@@ -6,9 +6,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_api::{CauseCode, Code, GameView, RequestError};
 use bitcraps_host::api::night_records::{self, StoredNight};
-use bitcraps_host::api::{CauseCode, Code, GameView, RequestError};
-use bitcraps_host::{StoredRolls, journal};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::night::{
@@ -17,8 +16,10 @@ use bitcraps_protocol::night::{
 };
 use bitcraps_protocol::receipt::{Receipt, Trust};
 use bitcraps_protocol::time::Time;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::history::StoredRolls;
+use bitcraps_store::journal;
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::data_dir::DataDir;
 use serde_json::json;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;

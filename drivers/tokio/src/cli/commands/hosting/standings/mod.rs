@@ -7,10 +7,10 @@ mod recorded;
 use std::slice::from_mut;
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::{Award, Check};
-use bitcraps_host::api::{CauseCode, Code, GameView, RequestError, StandingsView};
+use bitcraps_api::night::{Award, Check};
+use bitcraps_api::{CauseCode, Code, GameView, RequestError, StandingsView};
+use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use serde_json::json;
 use tokio::task::spawn_blocking;

@@ -1,11 +1,11 @@
 //! The results that the chain does not show: those in the host's file `nights`, and the signed
 //! records, which every node keeps.
 
-use bitcraps_host::api::GameView;
-use bitcraps_host::api::night::{NightView, Tournament};
+use bitcraps_api::GameView;
+use bitcraps_api::night::{NightView, Tournament};
 use bitcraps_host::api::night_records::{self, StoredNight};
 use bitcraps_protocol::night::{Audit, Report};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 
 use crate::cli::game::standings::stored;
 use crate::cli::night;

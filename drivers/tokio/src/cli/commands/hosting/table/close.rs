@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView};
+use bitcraps_api::{OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 use tokio::time::sleep;

@@ -6,7 +6,7 @@ mod stats;
 pub(crate) mod watch;
 
 use anyhow::bail;
-use bitcraps_host::api::{HostedTable, OddsView, OperationRequest, PlayerView};
+use bitcraps_api::{HostedTable, OddsView, OperationRequest, PlayerView};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 

@@ -1,6 +1,6 @@
 //! `table open`.
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_api::OperationRequest;
 
 use crate::cli::args::OpenTable;
 use crate::cli::house_rules::house_rules;

@@ -4,9 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{
-    CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError,
-};
+use bitcraps_api::{CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};

@@ -8,9 +8,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use bitcraps_host::saved_text::decoded;
-use bitcraps_host::{files, user_file};
-use bitcraps_tokio::data_dir::write_whole;
+use bitcraps_api::saved_text::decoded;
+use bitcraps_api::user_file;
+use bitcraps_store::data_dir::write_whole;
+use bitcraps_store::files;
 
 use crate::cli::exit::Usage;
 

@@ -1,8 +1,8 @@
 //! Describes the files that accompany a backup's blocks, for the `backup` commands.
 
-use bitcraps_host::backup::{ATTACHMENT_EXTENSION, Attached, Backup, Target, attachment_name};
-use bitcraps_host::data_dir::layout;
 use bitcraps_protocol::identity::Keypair;
+use bitcraps_store::backup::{ATTACHMENT_EXTENSION, Attached, Backup, Target, attachment_name};
+use bitcraps_store::data_dir::layout;
 use serde::Serialize;
 
 use crate::cli::exit::sentence;

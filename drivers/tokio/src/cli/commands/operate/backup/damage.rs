@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use bitcraps_host::backup::{self, Attached, Backup, BackupError, Catalog, Intact, Target};
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::backup::unix_seconds;
+use bitcraps_store::backup;
+use bitcraps_store::backup::{Attached, Backup, BackupError, Catalog, Intact, Target};
+use bitcraps_tokio_node::backup::unix_seconds;
 
 use super::read_each;
 use crate::cli::exit::No;

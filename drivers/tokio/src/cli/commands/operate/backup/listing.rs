@@ -1,10 +1,11 @@
 //! `backup list`: the backups in a target, and whether each can be restored.
 
-use bitcraps_host::backup::{self, Backup, BackupError, Listing, Missing, Records, Target};
-use bitcraps_host::exit;
+use bitcraps_host::launch::exit;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::backup;
+use bitcraps_store::backup::{Backup, BackupError, Listing, Missing, Records, Target};
+use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;
 
 use super::attachment::AttachmentView;

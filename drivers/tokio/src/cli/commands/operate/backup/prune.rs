@@ -1,11 +1,11 @@
 //! `backup prune`.
 
-use bitcraps_host::Identity;
-use bitcraps_host::api::night::counted;
-use bitcraps_host::backup::{self, Catalog, Retention, Target};
-use bitcraps_host::journal::Origin;
-use bitcraps_tokio::backup::{hours_ago, unix_seconds};
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::night::counted;
+use bitcraps_store::backup::{Catalog, Retention, Target};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal::Origin;
+use bitcraps_store::{Identity, backup};
+use bitcraps_tokio_node::backup::{hours_ago, unix_seconds};
 use serde::Serialize;
 
 use super::View;

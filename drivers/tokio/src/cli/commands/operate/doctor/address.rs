@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use bitcraps_host::api::{CheckView, ConditionView};
+use bitcraps_api::ConditionView;
+use bitcraps_host::api::CheckView;
+use bitcraps_host::config::Settings;
 use bitcraps_host::net::interfaces::{is_ipv6_only, local_addresses};
-use bitcraps_tokio::config::Settings;
 
 use super::{Finding, check};
 use crate::cli::night::reach::{self, LinkAddress};

@@ -1,8 +1,9 @@
 //! Checks of the Bluetooth radio. Their problems are warnings, since a node may have other links.
 
-use bitcraps_host::api::{CheckView, ConditionView};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::radio::inspect;
+use bitcraps_api::ConditionView;
+use bitcraps_host::api::CheckView;
+use bitcraps_host::config::Settings;
+use bitcraps_tokio_node::radio::inspect;
 
 use crate::cli::output::radio;
 

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::rescue::is_game;
-use bitcraps_host::{History, files, journal};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::night::counted;
+use bitcraps_host::History;
+use bitcraps_host::config::Settings;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::rescue::is_game;
+use bitcraps_store::{files, journal};
 
 /// The warning begins this long before a disk is full. Once a month, backups need the space of up to
 /// a month at once.

@@ -1,9 +1,11 @@
 //! Checks of a node's gateways and of its links through them.
 
-use bitcraps_host::api::{CheckView, ConditionView, GatewayProblem, GatewayView, PeerView};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::internet::{self, Via};
+use bitcraps_api::{ConditionView, GatewayProblem, GatewayView, PeerView};
+use bitcraps_host::api::CheckView;
+use bitcraps_host::config::Settings;
+use bitcraps_host::net::via::Via;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_tokio_node::internet;
 
 const GATEWAY: &str = "gateway";
 

@@ -3,16 +3,17 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use bitcraps_host::api::night::counted;
-use bitcraps_host::api::{CheckView, ConditionView};
-use bitcraps_host::backup::location::Concern;
-use bitcraps_host::backup::{self, Catalog, Directory};
-use bitcraps_host::journal::Origin;
-use bitcraps_host::launch::preflight::Role;
-use bitcraps_host::{Identity, journal};
-use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_api::ConditionView;
+use bitcraps_api::night::counted;
+use bitcraps_host::api::CheckView;
+use bitcraps_host::config::Settings;
+use bitcraps_store::backup::location::Concern;
+use bitcraps_store::backup::{Catalog, Directory, EVERY};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal::Origin;
+use bitcraps_store::role::Role;
+use bitcraps_store::{Identity, backup, journal};
+use bitcraps_tokio_node::backup::{target, unix_seconds};
 
 use super::{Finding, check, forecast};
 use crate::cli::exit::sentence;

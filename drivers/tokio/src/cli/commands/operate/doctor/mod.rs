@@ -10,11 +10,13 @@ mod stall;
 mod start;
 mod stopped;
 
-use bitcraps_host::api::{CheckView, ConditionView, HealthView, StatusView};
-use bitcraps_host::launch::preflight::{Purpose, Role};
+use bitcraps_api::{ConditionView, StatusView};
+use bitcraps_host::api::{CheckView, HealthView};
+use bitcraps_host::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
+use bitcraps_host::launch::preflight::Purpose;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::role::Role;
 use bitcraps_tokio::api_client::{Client, ClientError};
-use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
-use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::environment::variables;
 use crate::cli::exit::No;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use bitcraps_host::api::{CheckView, ConditionView};
+use bitcraps_api::ConditionView;
+use bitcraps_host::api::CheckView;
 use bitcraps_tokio::api_client::Client;
 
 use super::{Finding, address, check};

@@ -1,6 +1,7 @@
 //! Adds a running node's own diagnosis, which overrides what can be guessed from its files.
 
-use bitcraps_host::api::{CheckView, ConditionView};
+use bitcraps_api::ConditionView;
+use bitcraps_host::api::CheckView;
 
 pub(super) fn amend(condition: &ConditionView, checks: &mut Vec<CheckView>) {
     if let Some(stall) = &condition.stall {

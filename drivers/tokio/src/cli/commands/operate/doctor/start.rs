@@ -1,12 +1,13 @@
 //! The checks of a start, as `doctor` reports them.
 
 use bitcraps_host::api::CheckView;
+use bitcraps_host::config::Settings;
 use bitcraps_host::launch::LaunchError;
-use bitcraps_host::launch::preflight::{Outcome, Purpose, Role};
+use bitcraps_host::launch::preflight::{Outcome, Purpose};
 use bitcraps_protocol::node::Status;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::{RunError, check_start};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::role::Role;
+use bitcraps_tokio_node::runtime::{RunError, check_start};
 
 use crate::cli::exit::sentence;
 use crate::cli::keys;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use bitcraps_host::api::CheckView;
-use bitcraps_host::journal;
-use bitcraps_host::launch::preflight::Role;
-use bitcraps_host::lock::{Lock, LockError};
+use bitcraps_host::config::Settings;
 use bitcraps_host::net::tcp::{Addresses, unreachable};
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::journal;
+use bitcraps_store::lock::{Lock, LockError};
+use bitcraps_store::role::Role;
 use bitcraps_tokio::api_client::ClientError;
-use bitcraps_tokio::config::Settings;
-use bitcraps_tokio::data_dir::DataDir;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 

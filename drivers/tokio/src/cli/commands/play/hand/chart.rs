@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use bitcraps_host::user_text;
-use bitcraps_tokio::strategy::simulation::Report;
+use bitcraps_api::user_text;
+use bitcraps_practice::strategy::simulation::Report;
 
 use crate::cli::output::{file, quantity, signed};
 

@@ -8,10 +8,10 @@ use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bitcraps_host::{user_file, user_text};
+use bitcraps_api::{user_file, user_text};
+use bitcraps_practice::strategy::simulation::{Interval, Plan, Report, Roll};
+use bitcraps_practice::strategy::{Strategy, simulation};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_tokio::strategy::Strategy;
-use bitcraps_tokio::strategy::simulation::{self, Interval, Plan, Report, Roll};
 use serde::Serialize;
 
 use super::chart::Chart;

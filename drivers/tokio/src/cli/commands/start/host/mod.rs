@@ -6,14 +6,15 @@ mod console;
 use std::cell::Cell;
 
 use anyhow::bail;
-use bitcraps_host::rescue::{ASK_FRIENDS, Privacy, Start, is_loss_accepted};
+use bitcraps_host::config::{DEFAULT_WEB, Settings, Source};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::config::{DEFAULT_WEB, Settings, Source};
-use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::{Identity, Running};
+use bitcraps_store::Identity;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::rescue::{ASK_FRIENDS, Privacy, Start, is_loss_accepted};
+use bitcraps_tokio_node::runtime::Running;
 use tokio::sync::watch;
 
 use self::console::Console;

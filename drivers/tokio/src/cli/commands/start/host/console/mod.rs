@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 use bitcraps_host::api::Consistency;
-use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_store::data_dir::DataDir;
 use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use futures_util::StreamExt as _;
