@@ -19,15 +19,10 @@ use crate::keyring::RotationError;
 use crate::time::BlockTime;
 use crate::wire::Hash;
 
-#[allow(deprecated, reason = "the former name stays public")]
-pub use crate::compat::event::Key;
 pub use crate::link::{
     CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response, Severity, Suspicion,
 };
 pub use crate::record::{Label, Position, Record, RecordKey};
-
-#[doc(hidden)]
-pub use crate::compat::names::event::*;
 
 /// Tests the examples of the page "Write a driver".
 #[cfg(doctest)]

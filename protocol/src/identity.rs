@@ -26,9 +26,6 @@ use zeroize::Zeroizing;
 use crate::multiples::KnownKeys;
 use crate::wire::{ArmorError, DecodeError, Hash, armor, compare_keys, encode, read_armored};
 
-#[doc(hidden)]
-pub use crate::compat::names::identity::*;
-
 /// The public Ed25519 key of a node, account or player. As text and in JSON, it has 64 hexadecimal
 /// digits.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]

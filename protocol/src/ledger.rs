@@ -7,9 +7,6 @@ use crate::craps::Chips;
 #[cfg(doc)]
 use crate::wire::limits;
 
-#[doc(hidden)]
-pub use crate::compat::names::ledger::*;
-
 /// A sender's transaction sequence number: strictly increasing, with gaps of up to
 /// [`limits::NONCE_GAP`].
 #[derive(

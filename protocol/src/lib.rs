@@ -128,7 +128,6 @@
 //!   signatures.
 //! * `hooks` lets a simulator alter a node. Without the feature `simulation` it does nothing.
 //! * `self_check` helps components to check themselves in tests and simulations.
-//! * `compat` holds the deprecated items.
 //!
 //! A node's internal state machines (`Consensus`, `Mesh`, `Beacon`, `Chain`, `Session`) can be
 //! driven individually, as the simulator and the benchmarks do. The feature `simulation` shows
@@ -137,11 +136,11 @@
 //!
 //! # Layers
 //!
-//! Each module uses only modules on lower lines of this table, apart from re-exports of `compat`
-//! and test models that use `testing`. The `layers` test of `bitcraps-host` checks this.
+//! Each module uses only modules on lower lines of this table, apart from test models that use
+//! `testing`. The `layers` test of `bitcraps-host` checks this.
 //!
 //! ```text
-//! compat     fuzzing
+//! fuzzing
 //! testing
 //! simulation
 //! node
@@ -169,7 +168,6 @@ pub mod chain;
 pub mod chat;
 #[cfg(any(test, feature = "fuzzing"))]
 mod choices;
-mod compat;
 pub mod consensus;
 #[cfg(test)]
 mod cpu_time;

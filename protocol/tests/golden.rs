@@ -23,7 +23,7 @@ use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Direction, Endpoint, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Address, Context, Domain, Epoch, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::keyring::{Kept, NetworkKey};
+use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::light::{HeaderChain, Query, Reason, RejectReason, Request, SubmitStatus};
 use bitcraps_protocol::mesh::direct::DirectMessage;
 use bitcraps_protocol::mesh::{self, Attempt, Lane, Mesh};
@@ -177,7 +177,7 @@ fn stored_headers_and_network_keys_round_trip() {
     assert!(is_finalized(header_chain.headers.last().unwrap(), &header_chain.finalization));
 
     let bytes = &stored("network-keys")[0];
-    let kept = Kept::decode(bytes).unwrap();
+    let kept = StoredKeys::decode(bytes).unwrap();
     assert_eq!(&kept.encode(), bytes);
     let versions: Vec<u32> = kept.keys.iter().map(NetworkKey::version).collect();
     assert_eq!((versions, kept.rotation.is_some()), (vec![1, 0], true));
@@ -494,7 +494,7 @@ fn packet_tags_are_unchanged() {
         panic!("a final block")
     };
     let body = Body::decode(&decided.block.body).unwrap();
-    let kept = Kept::decode(&stored("network-keys")[0]).unwrap();
+    let kept = StoredKeys::decode(&stored("network-keys")[0]).unwrap();
     let (key, share) = ([0, 1], [7; 96]);
     let (part, header_chain) = (entry(6), &stored("light")[0]);
     let (block, part) = part.split_at(32);

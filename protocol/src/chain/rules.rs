@@ -8,9 +8,6 @@ use super::reconfiguration::Reconfiguration;
 use super::state::StateKey;
 use crate::beacon::generation::MEMBERS;
 
-#[doc(hidden)]
-pub use crate::compat::names::rules::*;
-
 /// The rules of epoch 0.
 pub const FIRST: u32 = 1;
 

@@ -58,6 +58,3 @@ pub use rules::{Bar, Limit, Limits, OnComeOut, Rules, RulesError, Stays};
 pub use settle::{Moved, Outcome, Resolved, Settlement};
 pub(crate) use table::Timeouts;
 pub use table::{BetChoice, Phase, RollTicket, Seat, Table, TableEvent, Unseated};
-
-#[doc(hidden)]
-pub use crate::compat::names::craps::*;

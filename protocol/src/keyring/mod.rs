@@ -36,16 +36,11 @@ pub use rotation::{Endorsed, MEMBERS, MemberKeyError};
 use rotation::{EndorsementError, Rotation};
 
 use crate::block::{Height, ValidatorIndex};
-#[doc(hidden)]
-pub use crate::compat::keyring::Kept;
 use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::Fault;
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{DecodeError, Hash, List, decode, encode};
-
-#[doc(hidden)]
-pub use crate::compat::names::keyring::*;
 
 /// How long messages under a superseded key are still accepted, so that those sent before the
 /// rotation reached everybody arrive.

@@ -43,9 +43,6 @@ pub use recent::Recent;
 pub(crate) use settlement::Settlement;
 pub use status::{InclusionProver, Reason, RejectReason, SubmitStatus};
 
-#[doc(hidden)]
-pub use crate::compat::names::light::*;
-
 /// Maximum headers per response. A node that is further behind receives only the latest header.
 pub const MAX_HEADERS: usize = 64;
 
@@ -90,9 +87,6 @@ pub struct Response {
     /// The result. State entries refer to the state after the header chain's last block.
     pub found: Found,
 }
-
-#[allow(deprecated, reason = "released path")]
-pub use crate::compat::light::Answer;
 
 /// A chain of consecutive headers, the last of which a quorum signed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

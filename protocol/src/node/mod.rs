@@ -35,8 +35,6 @@ mod simulated_peers;
 #[cfg(test)]
 mod tests;
 
-#[expect(deprecated, reason = "released path")]
-pub use crate::compat::LightAction;
 pub use crate::consensus::JournalState;
 pub use crate::consensus::abstention::Abstention;
 pub use crate::consensus::branches::RESTORED_GAME;
@@ -71,6 +69,3 @@ pub use relay::{Relay, RelaySetup};
 pub use simulated::tap;
 #[cfg(feature = "simulation")]
 pub use simulated::{Heard, Incoming, Outgoing, To, counted_variants};
-
-#[doc(hidden)]
-pub use crate::compat::names::node::*;

@@ -47,9 +47,6 @@ pub use rolls::{BYTES, BuildReceiptError, Material, ROLLS, Rolls, Thrown};
 pub use verify::REDRAW_CAVEAT;
 pub use verify::{Asked, FailureReason, Passed, Proven, Step, Trust, Verdict, VerifyReceiptError};
 
-#[doc(hidden)]
-pub use crate::compat::names::receipt::*;
-
 /// The magic bytes of a version 1 receipt.
 pub const MAGIC: &[u8] = b"bitcraps receipt 1\n";
 

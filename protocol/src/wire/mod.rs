@@ -28,9 +28,6 @@ pub(crate) use canonical::assert_canonical;
 pub(crate) use hash::compare_keys;
 pub use hash::{Digest, Hash, Hasher};
 
-#[doc(hidden)]
-pub use crate::compat::names::wire::*;
-
 /// The protocol version. Nodes of different versions refuse each other's handshakes.
 pub const VERSION: u16 = 1;
 

@@ -46,9 +46,6 @@ pub use self::{
     sum::Sum,
 };
 
-#[doc(hidden)]
-pub use crate::compat::names::generation::*;
-
 /// Maximum number of DKG members; larger networks cannot use the DKG. Every member deals to every
 /// other, which for 128 takes a megabyte of blocks and a second of CPU time.
 pub const MEMBERS: usize = 128;

@@ -17,9 +17,6 @@ use super::table::Table;
 use super::{Bet, Chips, Dice, Moment, Number, Outcome, Player, Rules, Settlement, TableError};
 pub use name::{Name, NameError};
 
-#[doc(hidden)]
-pub use crate::compat::names::hand::*;
-
 /// A table and the bankrolls of its players.
 #[derive(Clone, Debug)]
 pub struct Hand {
@@ -102,9 +99,6 @@ enum ValidAction {
     Fund(Chips),
     Draw(Chips),
 }
-
-#[allow(deprecated, reason = "released path")]
-pub use crate::compat::hand::{Answer, Standing};
 
 /// The result of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -19,9 +19,6 @@ pub use amount::{chips, odds_multiples, ratio};
 pub use odds::SomeOdds;
 use split::split;
 
-#[doc(hidden)]
-pub use crate::compat::names::spoken::*;
-
 /// A bet as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Typed {

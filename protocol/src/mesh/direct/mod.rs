@@ -41,9 +41,6 @@ use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{List, decode, encode};
 
-#[doc(hidden)]
-pub use crate::compat::names::direct::*;
-
 /// Each author's rate limit at a relay: a burst of 16 floods, then one per second.
 const PER_AUTHOR: Rate = Rate { burst: 64, per_second: 4 };
 /// The cost of a message over a known route.
