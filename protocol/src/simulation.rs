@@ -12,8 +12,7 @@ pub use self::tables::TableAccess;
 pub use crate::chain::simulated::Draft;
 pub use crate::consensus::twins;
 pub use crate::hooks::{
-    AccountLimits, Coverage, Flaw, Flaws, LaterFlaw, LimitGroup, Shared, Signatures, Simulation,
-    Verdicts,
+    AccountLimits, Coverage, Flaw, Flaws, LimitGroup, Shared, Signatures, Simulation, Verdicts,
 };
 pub use crate::mesh::simulated::LinkBudget;
 pub use crate::node::{Agreement, Heard, Incoming, Outgoing, Packet, To, counted_variants};

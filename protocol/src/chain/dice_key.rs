@@ -12,7 +12,7 @@ use super::rules::Features;
 use super::state::{StateEntry, StateKey};
 use crate::beacon::generation::{Advance, Generation, InclusionError, Statement, VerifiedRecord};
 use crate::block::ValidatorIndex;
-use crate::hooks::{Flaw, LaterFlaw};
+use crate::hooks::Flaw;
 use crate::wire::Hash;
 
 impl Execution<'_> {
@@ -98,7 +98,7 @@ impl Execution<'_> {
             let parent = self.below.entry(&state_key).and_then(StateEntry::generation);
             let records = |run: &Generation| run.deals.len() + run.attested.len();
             let has_record = parent.map(records) != Some(records(before))
-                && !self.terms.hooks.has_later(LaterFlaw::TimerIgnoresRecords);
+                && !self.terms.hooks.has(Flaw::TimerIgnoresRecords);
             generation.update_timer(self.slot.height, self.slot.time, has_record);
         }
         let (epoch, in_force) = (generation.epoch, state_key == StateKey::Generation);

@@ -22,7 +22,7 @@ use crate::beacon::DiceKey;
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent};
 use crate::consensus::{Block, Decided, ValidatorSet};
-use crate::hooks::{Flaw, LaterFlaw};
+use crate::hooks::Flaw;
 use crate::identity::{Context, Epoch};
 use crate::ledger::Account;
 use crate::time::BlockTime;
@@ -88,7 +88,7 @@ impl Chain {
     fn is_founding(&self, parent: &BlockHash) -> bool {
         *parent == self.terms.network
             && Features::of(self.first_rules()).reconfiguration
-            && !self.terms.hooks.has_later(LaterFlaw::FirstRulesUnguarded)
+            && !self.terms.hooks.has(Flaw::FirstRulesUnguarded)
     }
 
     /// The rules with which a valid block would start the network; `None` for a later block.
@@ -121,7 +121,7 @@ impl Chain {
         if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
             return rules::or_first(requested);
         }
-        // For `LaterFlaw::FirstRulesUnguarded`.
+        // For `Flaw::FirstRulesUnguarded`.
         let is_new = *parent == self.terms.network;
         rules::or_first(if is_new { requested.max(self.first_rules) } else { requested })
             .min(supported)

@@ -8,7 +8,7 @@ use super::execute::Execution;
 use super::rules::Features;
 use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
-use crate::hooks::{LaterFlaw, LimitGroup};
+use crate::hooks::{Flaw, LimitGroup};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
@@ -150,13 +150,13 @@ impl Chain {
     fn blocking_complaints(&self) -> impl Iterator<Item = &VerifiedRecord> {
         let applies = self.has_policies
             && Features::of(self.state().rules()).stage_timers
-            && !self.terms.hooks.has_later(LaterFlaw::ComplaintIgnored);
+            && !self.terms.hooks.has(Flaw::ComplaintIgnored);
         applies.then(|| self.records.complaints()).into_iter().flatten()
     }
 
     /// One such complaint, which is enough to keep a leader from proposing rolls.
     pub(crate) fn blocking_complaint(&self) -> Option<&SignedRecord> {
-        if self.terms.hooks.has_later(LaterFlaw::ComplaintNotSpread) {
+        if self.terms.hooks.has(Flaw::ComplaintNotSpread) {
             return None;
         }
         self.blocking_complaints().next().map(VerifiedRecord::signed)

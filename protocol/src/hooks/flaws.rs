@@ -1,6 +1,6 @@
 //! Sets of flaws.
 
-use super::{Flaw, LaterFlaw, LimitGroup};
+use super::{Flaw, LimitGroup};
 
 /// A set of [`Flaw`]s, and of [`LimitGroup`]s that are scaled down.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -22,16 +22,6 @@ impl Flaws {
     /// Whether this flaw is in the set.
     pub const fn has(self, flaw: Flaw) -> bool {
         self.flaws >> flaw as u64 & 1 == 1
-    }
-
-    /// Like [`and`](Self::and), for a [`LaterFlaw`].
-    #[must_use]
-    pub const fn and_later(self, flaw: LaterFlaw) -> Self {
-        Self { flaws: self.flaws | flaw.bit(), ..self }
-    }
-
-    pub(crate) const fn has_later(self, flaw: LaterFlaw) -> bool {
-        self.flaws & flaw.bit() != 0
     }
 
     /// Adds a group of limits to scale down.
@@ -58,15 +48,9 @@ impl core::fmt::Debug for Flaws {
     }
 }
 
-impl LaterFlaw {
-    const fn bit(self) -> u64 {
-        1 << (Flaw::ALL.len() + self as usize)
-    }
-}
-
 impl Flaw {
     /// Every flaw.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 49] = [
         Self::QuorumTwoFPlusOne,
         Self::QuorumTwoF,
         Self::VotesNotDurable,
@@ -104,6 +88,18 @@ impl Flaw {
         Self::EarlyRecordsTrusted,
         Self::NothingEvicted,
         Self::Unpaced,
+        Self::TimerIgnoresRecords,
+        Self::SharesStayWithGatherer,
+        Self::RestartTrusted,
+        Self::NotarizationEndsBackoff,
+        Self::ComplaintIgnored,
+        Self::ComplaintNotSpread,
+        Self::RefusalBelieved,
+        Self::NoProbation,
+        Self::EndlessProbation,
+        Self::FirstRulesUnguarded,
+        Self::AcceptanceBelieved,
+        Self::OppositeLinesAdd,
     ];
 }
 

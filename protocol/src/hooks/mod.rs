@@ -170,13 +170,6 @@ pub enum Flaw {
     NothingEvicted,
     /// Blocks are not charged to allowances.
     Unpaced,
-}
-
-/// An injected bug that is newer than [`Flaw`], which is stable and cannot grow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "then nobody can ask"))]
-#[non_exhaustive]
-pub enum LaterFlaw {
     /// The timer of a key generation starts at a record's stale block time, and never restarts.
     TimerIgnoresRecords,
     /// A validator whose finalize vote went only to an aggregator never broadcasts its coin share.
@@ -264,19 +257,6 @@ impl Hooks {
     #[cfg(feature = "simulation")]
     pub(crate) const fn has(&self, flaw: Flaw) -> bool {
         self.flaws.has(flaw)
-    }
-
-    /// Whether the node is broken in this way.
-    #[cfg(not(feature = "simulation"))]
-    #[expect(clippy::unused_self, reason = "the simulation asks itself")]
-    pub(crate) const fn has_later(&self, _: LaterFlaw) -> bool {
-        false
-    }
-
-    /// Whether the node is broken in this way.
-    #[cfg(feature = "simulation")]
-    pub(crate) const fn has_later(&self, flaw: LaterFlaw) -> bool {
-        self.flaws.has_later(flaw)
     }
 
     /// Checks that `peer` signed `bytes` as a `domain` statement in `context`.

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::ensure;
-use bitcraps_sim::canary::{self, AnyCanary, DECISIONS, Trial};
+use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::scenario::suggest_flaw;
 
@@ -29,8 +29,8 @@ pub(super) fn hunt(
     json: bool,
     junit: &Junit,
 ) -> anyhow::Result<u8> {
-    let chosen: Vec<AnyCanary> =
-        canary::all().filter(|it| name.is_none_or(|name| it.name == name)).collect();
+    let chosen: Vec<&Canary> =
+        CANARIES.iter().filter(|it| name.is_none_or(|name| it.name == name)).collect();
     let name = name.unwrap_or_default();
     ensure!(!chosen.is_empty(), "there is no canary {name:?}: {}", suggest_flaw(name));
     junit.begin("canary")?;

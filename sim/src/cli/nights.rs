@@ -39,7 +39,7 @@ pub(super) struct Nights {
 impl Nights {
     pub(super) fn run(self) -> anyhow::Result<u8> {
         for name in &self.flaw {
-            let is_known = canary::all().any(|canary| canary.name == name);
+            let is_known = canary::flaw(name).is_some();
             ensure!(is_known, "there is no flaw {name:?}: {}", suggest_flaw(name));
         }
         files::check(None, &[self.junit.path()])?;

@@ -43,7 +43,7 @@ impl RunConfig {
             );
         }
         for name in self.injected_flaws() {
-            ensure!(canary::all().any(|it| it.name == name), "there is no flaw {name:?}");
+            ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
         }
         ensure!(
             self.byzantine < self.nodes,

@@ -2,7 +2,7 @@
 //! under conditions that expose it. A canary that survives shows a gap in the checks.
 
 use bitcraps_protocol::chain::rules;
-use bitcraps_protocol::simulation::{Flaw, Flaws, LaterFlaw};
+use bitcraps_protocol::simulation::{Flaw, Flaws};
 use serde::Serialize;
 
 use crate::Runner;
@@ -25,18 +25,6 @@ pub struct Canary {
     pub within: u64,
     /// Conditions under which it is tried.
     setting: Setting,
-}
-
-/// A canary with any kind of flaw. [`Canary`] and [`CANARIES`] are stable and cannot grow.
-#[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
-pub struct AnyCanary {
-    /// Name of the flaw, as in [`RunConfig::flaws`].
-    pub name: &'static str,
-    within: u64,
-    setting: Setting,
-    /// Whether only the checks of the dice count as catching it.
-    is_about_dice: bool,
 }
 
 /// Conditions under which a flaw shows.
@@ -97,13 +85,8 @@ const fn canary(flaw: Flaw, name: &'static str, within: u64, setting: Setting) -
     Canary { flaw, name, within, setting }
 }
 
-/// The flaw that no swarm meets by chance. A test of the core builds its case:
-/// `protocol/src/consensus/tests/epochs.rs`.
-#[cfg(test)]
-const TOO_RARE: Flaw = Flaw::ClosingForgives;
-
 /// The canaries of the [`Flaw`]s.
-pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
+pub const CANARIES: &[Canary] = &[
     canary(Flaw::QuorumTwoFPlusOne, "quorum-2f+1", 10, Setting { nodes: 5, ..CALM }),
     canary(Flaw::QuorumTwoF, "quorum-2f", 10, CALM),
     canary(Flaw::VotesNotDurable, "votes-not-durable", 10, CALM),
@@ -201,74 +184,55 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
         Setting { strategies: &["unpayable-flood"], ..CALM },
     ),
     canary(Flaw::Unpaced, "unpaced", 10, Setting { strategies: &["payment-flood"], ..CALM }),
-];
-
-const fn later(name: &'static str, setting: Setting) -> AnyCanary {
-    AnyCanary { name, within: 10, setting, is_about_dice: false }
-}
-
-/// The canaries of the [`LaterFlaw`]s.
-const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
-    (
-        LaterFlaw::TimerIgnoresRecords,
-        later(
-            "timer-ignores-records",
-            Setting {
-                strategies: &["no-deal"],
-                dice_key: DiceKeySource::Chain,
-                rules: Some(rules::TIMED_STAGES),
-                ..CALM
-            },
-        ),
-    ),
-    (
-        LaterFlaw::SharesStayWithGatherer,
-        later(
-            "shares-stay-with-gatherer",
-            Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
-        ),
-    ),
-    (
-        LaterFlaw::RestartTrusted,
-        AnyCanary {
-            within: 30,
-            is_about_dice: true,
-            ..later(
-                "restart-trusted",
-                Setting {
-                    script: Some(Script::RestoredQuorum),
-                    rules: Some(rules::NEWEST),
-                    ..CALM
-                },
-            )
+    canary(
+        Flaw::TimerIgnoresRecords,
+        "timer-ignores-records",
+        10,
+        Setting {
+            strategies: &["no-deal"],
+            dice_key: DiceKeySource::Chain,
+            rules: Some(rules::TIMED_STAGES),
+            ..CALM
         },
     ),
-    (
-        LaterFlaw::NotarizationEndsBackoff,
-        later("notarization-ends-backoff", Setting { strategies: &["starve-finality"], ..CALM }),
+    canary(
+        Flaw::SharesStayWithGatherer,
+        "shares-stay-with-gatherer",
+        10,
+        Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
     ),
-    (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
-    (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
-    (
-        LaterFlaw::RefusalBelieved,
-        later("refusal-believed", Setting { light: 4, strategies: &["forged-answers"], ..CALM }),
+    canary(
+        Flaw::RestartTrusted,
+        "restart-trusted",
+        30,
+        Setting { script: Some(Script::RestoredQuorum), rules: Some(rules::NEWEST), ..CALM },
     ),
-    (LaterFlaw::NoProbation, later("no-probation", LEADERS)),
-    (LaterFlaw::EndlessProbation, later("endless-probation", LEADERS)),
-    (LaterFlaw::OppositeLinesAdd, later("opposite-lines-add", Setting { in_nights: true, ..CALM })),
-    (
-        LaterFlaw::FirstRulesUnguarded,
-        AnyCanary {
-            within: 30,
-            ..later(
-                "first-rules-unguarded",
-                Setting {
-                    strategies: &["censor"],
-                    rules: Some(rules::NEWEST),
-                    script: Some(Script::OlderRules),
-                    ..CALM
-                },
-            )
+    canary(
+        Flaw::NotarizationEndsBackoff,
+        "notarization-ends-backoff",
+        10,
+        Setting { strategies: &["starve-finality"], ..CALM },
+    ),
+    canary(Flaw::ComplaintIgnored, "complaint-ignored", 10, COMPONENTS),
+    canary(Flaw::ComplaintNotSpread, "complaint-not-spread", 10, COMPONENTS),
+    canary(
+        Flaw::RefusalBelieved,
+        "refusal-believed",
+        10,
+        Setting { light: 4, strategies: &["forged-answers"], ..CALM },
+    ),
+    canary(Flaw::NoProbation, "no-probation", 10, LEADERS),
+    canary(Flaw::EndlessProbation, "endless-probation", 10, LEADERS),
+    canary(Flaw::OppositeLinesAdd, "opposite-lines-add", 10, Setting { in_nights: true, ..CALM }),
+    canary(
+        Flaw::FirstRulesUnguarded,
+        "first-rules-unguarded",
+        30,
+        Setting {
+            strategies: &["censor"],
+            rules: Some(rules::NEWEST),
+            script: Some(Script::OlderRules),
+            ..CALM
         },
     ),
 ];
@@ -318,96 +282,29 @@ pub fn flaw(name: &str) -> Option<Flaw> {
     CANARIES.iter().find(|canary| canary.name == name).map(|canary| canary.flaw)
 }
 
-/// Returns all canaries.
-#[doc(hidden)]
-pub fn all() -> impl Iterator<Item = AnyCanary> {
-    CANARIES.iter().map(Canary::to_any).chain(LATER_CANARIES.iter().map(|(_, canary)| *canary))
-}
-
 /// Adds the flaws with these names to `flaws`.
 pub(crate) fn inject(flaws: Flaws, names: &[String]) -> Flaws {
-    let flaws = names.iter().filter_map(|name| flaw(name)).fold(flaws, Flaws::and);
-    later_canaries(names).map(|(flaw, _)| *flaw).fold(flaws, Flaws::and_later)
+    named(names).map(|canary| canary.flaw).fold(flaws, Flaws::and)
 }
 
 /// Returns those of the flaws with these names that component tests are meant to catch.
 pub(crate) fn component_flaws(names: &[String]) -> Flaws {
-    let canaries = later_canaries(names).filter(|(_, it)| it.setting.in_components);
-    canaries.map(|(flaw, _)| *flaw).fold(Flaws::NONE, Flaws::and_later)
+    let canaries = named(names).filter(|canary| canary.setting.in_components);
+    canaries.map(|canary| canary.flaw).fold(Flaws::NONE, Flaws::and)
 }
 
 /// Whether one of the flaws with these names shows only in a tournament.
 pub(crate) fn breaks_nights(names: &[String]) -> bool {
-    later_canaries(names).any(|(_, canary)| canary.setting.in_nights)
+    named(names).any(|canary| canary.setting.in_nights)
 }
 
-fn later_canaries(names: &[String]) -> impl Iterator<Item = &(LaterFlaw, AnyCanary)> {
-    LATER_CANARIES.iter().filter(|(_, it)| names.iter().any(|name| name == it.name))
+fn named(names: &[String]) -> impl Iterator<Item = &Canary> {
+    CANARIES.iter().filter(|canary| names.iter().any(|name| name == canary.name))
 }
 
 impl Canary {
     /// Returns the configuration that tests it with a seed.
     pub fn run_config(&self, seed: u64) -> RunConfig {
-        self.to_any().run_config(seed)
-    }
-
-    /// Tries seeds until one catches it. With `shrink`, tries further ones until the shrunk run is
-    /// small enough.
-    pub fn trial(&self, shrink: bool) -> Trial {
-        self.to_any().trial(shrink)
-    }
-
-    const fn to_any(&self) -> AnyCanary {
-        let Self { name, within, setting, .. } = *self;
-        AnyCanary { name, within, setting, is_about_dice: self.is_about_dice() }
-    }
-
-    /// Whether only the checks of the dice count as catching it.
-    const fn is_about_dice(&self) -> bool {
-        match self.flaw {
-            Flaw::ThresholdTooLow
-            | Flaw::ShareOnNotarize
-            | Flaw::CoinByHeight
-            | Flaw::RedrawOnNullify
-            | Flaw::OneTimeKeyUnproven
-            | Flaw::VersionReused => true,
-            Flaw::QuorumTwoFPlusOne
-            | Flaw::QuorumTwoF
-            | Flaw::VotesNotDurable
-            | Flaw::NullifyAfterFinalize
-            | Flaw::PromiseForgotten
-            | Flaw::PromiseReplaced
-            | Flaw::HighestTooLow
-            | Flaw::HighestNotShown
-            | Flaw::NotarizationNotDurable
-            | Flaw::BodyNotDurable
-            | Flaw::FinalizeOther
-            | Flaw::NoDomainSeparation
-            | Flaw::VotersRepeated
-            | Flaw::JustificationUnchecked
-            | Flaw::ChipsFromNothing
-            | Flaw::NonceReused
-            | Flaw::EndNotFinal
-            | Flaw::PlayAfterClosing
-            | Flaw::OpeningOnClosing
-            | Flaw::ViewsFromClosing
-            | Flaw::EpochUnsigned
-            | Flaw::VotesBeforeEnd
-            | Flaw::LossForgiven
-            | Flaw::ClosingForgives
-            | Flaw::DiceKeyKept
-            | Flaw::LeaverStops
-            | Flaw::GatheredUnchecked
-            | Flaw::ClosingRepeated
-            | Flaw::EarlyRecordsTrusted
-            | Flaw::NothingEvicted
-            | Flaw::Unpaced => false,
-        }
-    }
-}
-
-impl AnyCanary {
-    fn run_config(&self, seed: u64) -> RunConfig {
         let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
         let Setting { changes, light, gathers, dice_key, rules, .. } = self.setting;
         let base = RunConfig::default();
@@ -439,7 +336,8 @@ impl AnyCanary {
         config.calm_script().map(|script| config.calmed(script)).unwrap_or(config)
     }
 
-    /// See [`Canary::trial`].
+    /// Tries seeds until one catches it. With `shrink`, tries further ones until the shrunk run is
+    /// small enough.
     pub fn trial(&self, shrink: bool) -> Trial {
         let mut caught: Option<Detection> = None;
         for seed in 1..=self.within {
@@ -464,12 +362,67 @@ impl AnyCanary {
         let config = self.run_config(seed);
         let outcome = config.run();
         let failure = FailedRun::of(&outcome)?;
-        if self.is_about_dice && failure.check != Check::Dice {
+        if self.is_about_dice() && failure.check != Check::Dice {
             return None;
         }
         let sound = RunConfig { flaws: Vec::new(), ..config };
         let survives = sound.run().report.violation.is_none();
         survives.then_some(failure)
+    }
+
+    /// Whether only the checks of the dice count as catching it.
+    const fn is_about_dice(&self) -> bool {
+        match self.flaw {
+            Flaw::ThresholdTooLow
+            | Flaw::ShareOnNotarize
+            | Flaw::CoinByHeight
+            | Flaw::RedrawOnNullify
+            | Flaw::OneTimeKeyUnproven
+            | Flaw::VersionReused
+            | Flaw::RestartTrusted => true,
+            Flaw::QuorumTwoFPlusOne
+            | Flaw::QuorumTwoF
+            | Flaw::VotesNotDurable
+            | Flaw::NullifyAfterFinalize
+            | Flaw::PromiseForgotten
+            | Flaw::PromiseReplaced
+            | Flaw::HighestTooLow
+            | Flaw::HighestNotShown
+            | Flaw::NotarizationNotDurable
+            | Flaw::BodyNotDurable
+            | Flaw::FinalizeOther
+            | Flaw::NoDomainSeparation
+            | Flaw::VotersRepeated
+            | Flaw::JustificationUnchecked
+            | Flaw::ChipsFromNothing
+            | Flaw::NonceReused
+            | Flaw::EndNotFinal
+            | Flaw::PlayAfterClosing
+            | Flaw::OpeningOnClosing
+            | Flaw::ViewsFromClosing
+            | Flaw::EpochUnsigned
+            | Flaw::VotesBeforeEnd
+            | Flaw::LossForgiven
+            | Flaw::ClosingForgives
+            | Flaw::DiceKeyKept
+            | Flaw::LeaverStops
+            | Flaw::GatheredUnchecked
+            | Flaw::ClosingRepeated
+            | Flaw::EarlyRecordsTrusted
+            | Flaw::NothingEvicted
+            | Flaw::Unpaced
+            | Flaw::TimerIgnoresRecords
+            | Flaw::SharesStayWithGatherer
+            | Flaw::NotarizationEndsBackoff
+            | Flaw::ComplaintIgnored
+            | Flaw::ComplaintNotSpread
+            | Flaw::RefusalBelieved
+            | Flaw::NoProbation
+            | Flaw::EndlessProbation
+            | Flaw::FirstRulesUnguarded
+            | Flaw::AcceptanceBelieved
+            | Flaw::OppositeLinesAdd => false,
+        }
     }
 }
 
@@ -484,11 +437,15 @@ impl Detection {
 mod tests {
     use super::*;
 
+    /// The flaws that no swarm meets by chance. Their cases are built in
+    /// `protocol/src/consensus/tests/epochs.rs` and `sim/src/fuzzing/peer/tests.rs`.
+    const TOO_RARE: [Flaw; 2] = [Flaw::ClosingForgives, Flaw::AcceptanceBelieved];
+
     #[test]
     fn every_flaw_has_its_canary() {
-        for flaw in Flaw::ALL.into_iter().filter(|flaw| *flaw != TOO_RARE) {
+        for flaw in Flaw::ALL.into_iter().filter(|flaw| !TOO_RARE.contains(flaw)) {
             assert_eq!(CANARIES.iter().filter(|canary| canary.flaw == flaw).count(), 1, "{flaw:?}");
         }
-        assert!(all().all(|canary| canary.run_config(1).check().is_ok()));
+        assert!(CANARIES.iter().all(|canary| canary.run_config(1).check().is_ok()));
     }
 }

@@ -72,7 +72,7 @@ impl Roll {
     #[cfg(feature = "simulation")]
     #[must_use]
     pub fn with_flaws(mut self, flaws: crate::hooks::Flaws) -> Self {
-        if flaws.has_later(crate::hooks::LaterFlaw::OppositeLinesAdd) {
+        if flaws.has(crate::hooks::Flaw::OppositeLinesAdd) {
             self.turns.values_mut().for_each(|turn| turn.side = turn.line.stakes.into());
         }
         self

@@ -14,7 +14,7 @@ const SIMILAR: f64 = 0.85;
 /// Suggests the flaw that an unknown name resembles, or lists all flaws.
 #[doc(hidden)]
 pub fn suggest_flaw(name: &str) -> String {
-    let names: Vec<_> = canary::all().map(|it| it.name).collect();
+    let names: Vec<_> = canary::CANARIES.iter().map(|canary| canary.name).collect();
     let scores = names.iter().map(|known| (strsim::jaro_winkler(name, known), known));
     match scores.max_by(|one, other| one.0.total_cmp(&other.0)) {
         Some((score, near)) if score >= SIMILAR => format!("did you mean {near}?"),
@@ -24,7 +24,7 @@ pub fn suggest_flaw(name: &str) -> String {
 
 /// Like the configuration's own check of its flaws, with a suggestion.
 pub(super) fn check_flaws(config: &RunConfig) -> anyhow::Result<()> {
-    match config.injected_flaws().find(|name| canary::all().all(|it| it.name != name.as_str())) {
+    match config.injected_flaws().find(|name| canary::flaw(name).is_none()) {
         Some(name) => bail!("there is no flaw {name:?}: {}", suggest_flaw(name)),
         None => Ok(()),
     }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use bitcraps_protocol::event::Fault;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::tap::Message;
-use bitcraps_protocol::simulation::{Flaw, LaterFlaw};
+use bitcraps_protocol::simulation::Flaw;
 use bitcraps_protocol::testing::sampling::{sample, step};
 
 use super::edits::{Change, path_of};
@@ -257,13 +257,8 @@ fn the_sweep_has_deep_forgeries_that_are_valid_and_boundaries_of_the_state() {
 fn the_sweep_finds_injected_flaws_and_a_failure_shrinks_to_its_steps() {
     for (flaws, situation, kind, rule) in [
         (Flaws::default().and(Flaw::GatheredUnchecked), 16, "Gathered", "at validator"),
-        (Flaws::default().and_later(LaterFlaw::RefusalBelieved), 1, "Taken", "client at light"),
-        (
-            Flaws::default().and_later(LaterFlaw::AcceptanceBelieved),
-            1,
-            "Refused",
-            "liveness at light",
-        ),
+        (Flaws::default().and(Flaw::RefusalBelieved), 1, "Taken", "client at light"),
+        (Flaws::default().and(Flaw::AcceptanceBelieved), 1, "Refused", "liveness at light"),
     ] {
         let mut flawed = Moments::prepare(&[SITUATIONS[situation]], flaws).unwrap();
         flawed.0[0].retain(|it| it.held.message.kind() == kind);

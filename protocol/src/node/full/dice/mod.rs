@@ -16,7 +16,7 @@ use crate::chain::{Chain, Offence, RecordPoolError, TableId};
 use crate::consensus::{Message, Proposal, Statement, Vote, Voters};
 use crate::craps::{Dice, Round};
 use crate::event::{Fault, LinkId, Notice};
-use crate::hooks::{Flaw, LaterFlaw};
+use crate::hooks::Flaw;
 use crate::identity::Epoch;
 use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::{Agreement, Packet};
@@ -201,8 +201,8 @@ impl Node {
                 if self.hooks.has(Flaw::CoinByHeight) { View(header.height.0) } else { view };
             let share = self.dice.beacons.vote_for_rolls(self.now, &self.chain, view, &block);
             if let Some((key, share)) = share {
-                let is_unicast = to == Recipients::Gatherer
-                    && !self.hooks.has_later(LaterFlaw::SharesStayWithGatherer);
+                let is_unicast =
+                    to == Recipients::Gatherer && !self.hooks.has(Flaw::SharesStayWithGatherer);
                 self.dice.beacons.set_unicast(self.now, key, view, is_unicast);
                 return Agreement::Finalize { vote: *vote, key, share };
             }

@@ -15,7 +15,7 @@ use crate::block::{Height, ValidatorIndex};
 use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
 use crate::craps::TableError;
 use crate::event::{CommandError, LinkId};
-use crate::hooks::LaterFlaw;
+use crate::hooks::Flaw;
 use crate::light::Follower;
 use crate::node::common::output::{LightEvent, SubmitError};
 use crate::time::Time;
@@ -49,7 +49,7 @@ impl Outbox {
     /// transaction and no block has it. One peer's lie would otherwise keep it pending until it expires.
     pub(super) fn overrule_acceptances(&mut self, follower: &Follower) {
         let validators = follower.validators();
-        if validators.hooks().has_later(LaterFlaw::AcceptanceBelieved) {
+        if validators.hooks().has(Flaw::AcceptanceBelieved) {
             return;
         }
         let is_pending =
@@ -83,7 +83,7 @@ impl Outbox {
                 matches!(sent.statuses.get(link), Some(Some(_)))
                     || is_withheld && !peer.is_trusted(follower)
             });
-            if hooks.has_later(LaterFlaw::RefusalBelieved)
+            if hooks.has(Flaw::RefusalBelieved)
                 && let Some(error) = reason.clone()
             {
                 self.fail(&id, error);
