@@ -119,6 +119,8 @@ pub enum Domain {
     Rotation,
     /// A player's claim of a group invitation, signed by the invitation's key.
     Invitation,
+    /// A host's record of a night.
+    NightRecord,
 }
 
 impl Domain {
@@ -141,6 +143,7 @@ impl Domain {
             Self::Chat => b"bitcraps/1/chat",
             Self::Rotation => b"bitcraps/1/rotation",
             Self::Invitation => b"bitcraps/1/invitation",
+            Self::NightRecord => b"bitcraps/1/night-record",
         }
     }
 
@@ -170,17 +173,6 @@ impl PeerId {
         signature: &Signature,
     ) -> Result<(), SignatureError> {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
-    }
-
-    /// Like [`verify`](Self::verify), for a tag that the released [`Domain`] lacks.
-    pub(crate) fn verify_tagged(
-        &self,
-        tag: &[u8],
-        context: &Context,
-        bytes: &[u8],
-        signature: &Signature,
-    ) -> Result<(), SignatureError> {
-        verify_strict(&self.decompress()?, &tagged_bytes(tag, context, bytes), signature)
     }
 
     /// The challenge of a signature by this key (RFC 8032, 5.1.7).
@@ -391,11 +383,6 @@ impl Keypair {
         signature
     }
 
-    /// Like [`sign`](Self::sign), for a tag that the released [`Domain`] lacks.
-    pub(crate) fn sign_tagged(&self, tag: &[u8], context: &Context, bytes: &[u8]) -> Signature {
-        Signature(self.secret.sign(&tagged_bytes(tag, context, bytes)).to_bytes())
-    }
-
     /// Like [`sign`](Self::sign), with a chosen nonce. This reveals the secret key.
     #[cfg(any(test, feature = "simulation"))]
     pub(crate) fn sign_with_nonce(
@@ -433,10 +420,7 @@ impl fmt::Debug for Keypair {
 }
 
 fn signed_bytes(domain: Domain, context: &Context, bytes: &[u8]) -> Vec<u8> {
-    tagged_bytes(domain.tag(), context, bytes)
-}
-
-fn tagged_bytes(tag: &[u8], context: &Context, bytes: &[u8]) -> Vec<u8> {
+    let tag = domain.tag();
     let mut signed = Vec::with_capacity(tag.len() + 41 + bytes.len());
     signed.extend_from_slice(tag);
     signed.push(0);

@@ -15,7 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::tournament::MAX_PLAYERS;
 use super::{Anchor, NightView, Roll, Ruling, RulingKind, Score, Terms, Tournament};
 use crate::chain::TableId;
-use crate::identity::{Context, Epoch, Keypair, NetworkId, PeerId, Signature, SignatureError};
+use crate::identity::{
+    Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature, SignatureError,
+};
 use crate::time::BlockTime;
 use crate::wire::{List, encode};
 
@@ -24,7 +26,6 @@ pub const MAX_RULINGS: usize = 1024;
 pub(super) const MAX_RESTARTS: usize = 64;
 /// The size limit of a signed record. A dossier has up to four.
 const MAX_BYTES: usize = 71 * 1024;
-const TAG: &[u8] = b"bitcraps/1/night-record";
 
 /// The identity of a night. Unlike its number, the start differs after a restore has undone it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -138,7 +139,7 @@ pub enum ChangeKind {
 impl Record {
     /// Signs the record. The key must be the host's.
     pub fn sign(self, keypair: &Keypair, network: NetworkId) -> SignedRecord {
-        let signature = keypair.sign_tagged(TAG, &context(network), &encode(&self));
+        let signature = keypair.sign(Domain::NightRecord, &context(network), &encode(&self));
         SignedRecord { record: self, signature }
     }
 
@@ -249,7 +250,12 @@ impl SignedRecord {
         if bytes.len() > MAX_BYTES {
             return Err(SignatureError);
         }
-        self.record.night.host.verify_tagged(TAG, &context(network), &bytes, &self.signature)
+        self.record.night.host.verify(
+            Domain::NightRecord,
+            &context(network),
+            &bytes,
+            &self.signature,
+        )
     }
 
     /// A total order, in which later revisions come last.

@@ -39,8 +39,11 @@ pub(super) struct Nights {
 impl Nights {
     pub(super) fn run(self) -> anyhow::Result<u8> {
         for name in &self.flaw {
-            let is_known = canary::flaw(name).is_some();
-            ensure!(is_known, "there is no flaw {name:?}: {}", suggest_flaw(name));
+            ensure!(
+                canary::flaw(name).is_some(),
+                "there is no flaw {name:?}: {}",
+                suggest_flaw(name)
+            );
         }
         files::check(None, &[self.junit.path()])?;
         self.junit.begin("nights")?;
