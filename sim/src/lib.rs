@@ -13,7 +13,6 @@
 
 pub mod adversary;
 pub mod checks;
-mod compat;
 pub mod config;
 mod explore;
 pub mod extension;
@@ -28,8 +27,6 @@ mod runner;
 pub mod workload;
 pub mod world;
 
-#[doc(hidden)]
-pub use self::compat::runner::*;
 pub use self::config::{latency, plan, scenario, topology};
 pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
 pub use self::report::{compare, diagnosis, failure, recorder, show, timing, verdict};

@@ -12,8 +12,6 @@ use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, Violation};
-#[doc(hidden)]
-pub use crate::compat::run::*;
 use crate::config::RunConfig;
 use crate::decision::Decision;
 use crate::diagnosis::Diagnosis;
@@ -242,9 +240,6 @@ pub(crate) fn execute_alone(
     threads: usize,
 ) -> RunOutcome {
     let started = Instant::now();
-    let mut config = config.clone();
-    config.separate_flaws();
-    let config = &config;
     let mut slot = None;
     let result = catch_unwind(AssertUnwindSafe(|| {
         let world = slot.insert(World::create(config.clone(), listed, extensions.clone()));

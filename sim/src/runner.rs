@@ -35,9 +35,9 @@ use crate::swarm::Swarm;
 #[must_use]
 pub struct Runner<'a> {
     extensions: Arc<dyn Fn() -> Extensions + Send + Sync + 'a>,
-    pub(crate) watch: Watch<'a>,
-    pub(crate) decisions: Option<&'a [Decision]>,
-    pub(crate) has_isolated_tests: bool,
+    watch: Watch<'a>,
+    decisions: Option<&'a [Decision]>,
+    has_isolated_tests: bool,
     threads: usize,
 }
 

@@ -95,9 +95,6 @@ pub(crate) use timing::{
 pub use twins::{Round, Scenario, bare_twins, scenarios};
 use urgency::Urgency;
 
-#[doc(hidden)]
-pub use crate::compat::adversary::*;
-
 /// Number of recent messages that are kept, to replay and to forge others from.
 const HISTORY: usize = 128;
 

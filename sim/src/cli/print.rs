@@ -152,8 +152,10 @@ fn details(report: &RunReport) -> String {
 /// Formats the expected events that never happened.
 pub(super) fn vacuous(summary: &Summary) -> String {
     let mut text = String::new();
-    for sentence in summary.vacuous_sentences() {
-        let _ = writeln!(text, "VACUOUS: {sentence}");
+    for missing in &summary.vacuous {
+        let verb =
+            if missing.starts_with("strategy ") { "was never followed" } else { "never happened" };
+        let _ = writeln!(text, "VACUOUS: {missing} {verb}");
     }
     if !text.is_empty() {
         text.push_str(

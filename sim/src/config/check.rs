@@ -42,7 +42,7 @@ impl RunConfig {
                 "there is no strategy {name:?}; list them with: bitcraps-sim strategies"
             );
         }
-        for name in self.injected_flaws() {
+        for name in &self.flaws {
             ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
         }
         ensure!(

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use clap::ValueEnum as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::latency::Latency;
@@ -14,7 +15,7 @@ use super::{DiceKeySource, Faults, LinkConfig, RunConfig, Scaled, Scheduler, Scr
 use crate::adversary;
 use crate::decision::TimedFault;
 
-/// Lists scaled limits and scripts in `flaws`, where programs for earlier releases read them.
+/// Lists scaled limits and scripts in `flaws`.
 impl Serialize for RunConfig {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut config = self.clone();
@@ -30,6 +31,69 @@ impl<'de> Deserialize<'de> for RunConfig {
         config.flaws.retain(|name| !Script::is_retired(name));
         config.separate_flaws();
         Ok(config)
+    }
+}
+
+/// The order of the names in the `flaws` of a drawn configuration.
+const ORDER: [&str; 13] = [
+    "stranded-roll",
+    "manual-removal",
+    "key-sync",
+    "key-fork",
+    "overload",
+    "small-budgets",
+    "small-capacities",
+    "short-timers",
+    "small-blocks",
+    "few-table-slots",
+    "rollback",
+    "first-roll",
+    "short-key-wait",
+];
+
+/// The names as they were given, so that JSON repeats their order. It has no effect on a run.
+#[derive(Clone, Debug, Default, Eq)]
+pub(crate) struct GivenOrder(Vec<String>);
+
+impl PartialEq for GivenOrder {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl RunConfig {
+    /// Moves the names of scaled limits and scripts from `flaws` to their own fields.
+    pub(super) fn separate_flaws(&mut self) {
+        let names = std::mem::take(&mut self.flaws);
+        for name in &names {
+            if let Ok(limits) = Scaled::from_str(name, false) {
+                self.scaled.insert(limits);
+            } else if let Ok(script) = Script::from_str(name, false) {
+                self.scripts.insert(script);
+            } else {
+                self.flaws.push(name.clone());
+            }
+        }
+        if names.len() > self.flaws.len() {
+            self.given_order.0.retain(|name| !names.contains(name));
+            self.given_order.0.extend(names);
+        }
+    }
+
+    /// Moves the scaled limits and the scripts into `flaws`: first the drawn ones, then the others
+    /// in their given order.
+    fn join_flaws(&mut self) {
+        let scaled = std::mem::take(&mut self.scaled).into_iter().map(|it| it.to_string());
+        let scripts = std::mem::take(&mut self.scripts).into_iter().map(|it| it.to_string());
+        self.flaws.extend(scaled.chain(scripts));
+        let given = &self.given_order.0;
+        self.flaws.sort_by_key(|name| {
+            let drawn = ORDER.iter().position(|it| it == name);
+            match given.iter().position(|it| it == name) {
+                Some(position) => ORDER.len() + position,
+                None => drawn.unwrap_or(usize::MAX),
+            }
+        });
     }
 }
 
@@ -73,7 +137,7 @@ struct Fields {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     scripts: BTreeSet<Script>,
     #[serde(skip)]
-    given_order: crate::compat::names::GivenOrder,
+    given_order: GivenOrder,
     #[serde(default = "stored_dice_key")]
     dice_key: DiceKeySource,
     #[serde(default)]

@@ -35,9 +35,6 @@ pub use scaled::Scaled;
 pub use scheduler::Scheduler;
 pub use scripts::Script;
 
-#[doc(hidden)]
-pub use crate::compat::config::*;
-
 /// The highest rate, in parts per million.
 pub const MILLION: u32 = 1_000_000;
 
@@ -86,14 +83,13 @@ pub struct RunConfig {
     /// Whether votes and transactions carry keyed hashes instead of signatures. This saves CPU
     /// time; no strategy forges them.
     pub stand_in: bool,
-    /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary). The name
-    /// of a scaled limit or a script has the same effect here as in its own field.
+    /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary).
     pub flaws: Vec<String>,
     /// The groups of limits that are scaled down.
     pub scaled: BTreeSet<Scaled>,
     /// The scripts that lead to rare states.
     pub scripts: BTreeSet<Script>,
-    pub(crate) given_order: crate::compat::names::GivenOrder,
+    pub(crate) given_order: json::GivenOrder,
     /// The source of the dice key.
     pub dice_key: DiceKeySource,
     /// Blocks between two snapshots. A node that is twice as many blocks behind fetches a
@@ -458,8 +454,8 @@ impl RunConfig {
     }
 
     /// Whether the nodes have a deliberate flaw.
-    pub fn is_flawed(&self) -> bool {
-        self.injected_flaws().next().is_some()
+    pub const fn is_flawed(&self) -> bool {
+        !self.flaws.is_empty()
     }
 
     /// Returns the rules that the network must have at the end of the run.

@@ -8,9 +8,6 @@ use bitcraps_protocol::rng::Rng;
 use crate::config::RunConfig;
 use crate::decision::TimedFault;
 
-#[doc(hidden)]
-pub use crate::compat::plan::*;
-
 /// The faulty validators: hostile ones, and honest ones that lose journal records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roles {

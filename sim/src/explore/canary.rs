@@ -11,9 +11,6 @@ use crate::config::{DiceKeySource, Faults, LinkConfig, RunConfig, Script, Worklo
 use crate::failure::{FailedRun, Replayed};
 use crate::run::Watch;
 
-#[doc(hidden)]
-pub use crate::compat::canary::*;
-
 /// One deliberately broken core.
 #[derive(Debug)]
 pub struct Canary {

@@ -7,9 +7,6 @@ use crate::failure::FailedRun;
 use crate::latency::Latency;
 use crate::run::{self, Watch};
 
-#[doc(hidden)]
-pub use crate::compat::shrink::*;
-
 /// See [`Runner::shrink`](crate::Runner::shrink).
 pub(crate) fn execute(
     failure: FailedRun,

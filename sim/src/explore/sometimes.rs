@@ -8,9 +8,6 @@ use bitcraps_protocol::craps::Bet;
 use crate::adversary;
 use crate::run::RunReport;
 
-#[doc(hidden)]
-pub use crate::compat::sometimes::*;
-
 /// Minimum number of drawn runs at which a swarm must reach every state. Each state is frequent
 /// enough that none is missed by chance.
 pub const RUNS: u64 = 400;

@@ -18,9 +18,6 @@ use crate::run::{self, RunOutcome, RunReport};
 use crate::sometimes;
 use crate::verdict::{Requested, Verdict};
 
-#[doc(hidden)]
-pub use crate::compat::swarm::*;
-
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
 /// The size limit of a file of reports, which are merged in memory.

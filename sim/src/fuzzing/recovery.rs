@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::chain::BlockError;
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::craps::Chips;
@@ -20,7 +21,6 @@ use super::explanation::run_explained;
 use super::hostile::open_table;
 use super::node::Net;
 use super::{rules_of, with_rules};
-use crate::compat::messages::is_bad_end;
 use crate::report::transcript;
 
 /// Maximum number of changes to a journal.
@@ -109,7 +109,8 @@ fn check(bytes: &[u8]) {
     transcript::step(|| "restart".into());
     if let Err(error) = driver.restart(now) {
         let is_forged = records.iter().any(|record| !genuine(which, version).contains(record));
-        assert!(is_forged && is_bad_end(&error), "its own journal is refused: {error}");
+        let is_bad_end = error.0.ends_with(&BlockError::BadEnd.to_string());
+        assert!(is_forged && is_bad_end, "its own journal is refused: {error}");
     }
 }
 

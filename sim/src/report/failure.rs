@@ -18,9 +18,6 @@ use crate::extension;
 use crate::run::{RunOutcome, RunReport, Watch};
 use crate::verdict::Requested;
 
-#[doc(hidden)]
-pub use crate::compat::failure::*;
-
 /// Version of the file format.
 const FORMAT: u32 = 1;
 

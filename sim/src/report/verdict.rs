@@ -9,9 +9,6 @@ use serde::{Deserialize, Serialize};
 use crate::config::{Faults, RunConfig};
 use crate::run::RunReport;
 
-#[doc(hidden)]
-pub use crate::compat::verdict::*;
-
 /// Number of drawn runs at which each kind of drawn fault must have happened. A single drawn fault
 /// may have no effect, such as the crash of a node that is down already.
 const DRAWN_RUNS: usize = 50;

@@ -21,7 +21,6 @@ use crate::recorder::Kind;
 impl World {
     /// Repairs the disk of a node, and starts a process from its journal unless one is running.
     pub fn start(&mut self, node: usize) {
-        self.apply_config_copy();
         let it = &mut self.places[node];
         if it.disk.full || it.disk.unreadable {
             self.diagnosis.operator_step("disk repaired");

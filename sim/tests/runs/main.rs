@@ -1,7 +1,6 @@
 //! Tests of the simulator's public interface and commands, in one binary so that they overlap.
 
 mod cli;
-mod compat;
 mod crash_everywhere;
 #[path = "../../../drivers/host/tests/shared/deadline.rs"]
 mod deadline;
@@ -20,5 +19,6 @@ mod shell;
 #[cfg(target_os = "linux")]
 #[path = "../../../drivers/host/tests/shared/skip.rs"]
 mod skip;
+mod stored;
 mod verdicts;
 mod waits;

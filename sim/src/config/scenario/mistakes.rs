@@ -24,7 +24,7 @@ pub fn suggest_flaw(name: &str) -> String {
 
 /// Like the configuration's own check of its flaws, with a suggestion.
 pub(super) fn check_flaws(config: &RunConfig) -> anyhow::Result<()> {
-    match config.injected_flaws().find(|name| canary::flaw(name).is_none()) {
+    match config.flaws.iter().find(|name| canary::flaw(name).is_none()) {
         Some(name) => bail!("there is no flaw {name:?}: {}", suggest_flaw(name)),
         None => Ok(()),
     }

@@ -26,11 +26,8 @@ use super::size::fits_in_memory;
 #[doc(hidden)]
 pub use mistakes::suggest_flaw;
 pub use options::NetworkOptions;
-pub(crate) use options::{KEYS, parse_timeline};
+pub(crate) use options::KEYS;
 pub use timeline::Timeline;
-
-#[doc(hidden)]
-pub use crate::compat::scenario::*;
 
 /// The memory that the parser needs for a TOML token.
 const TOKEN_BYTES: usize = 96;

@@ -528,7 +528,7 @@ fn playable(name: &str) -> anyhow::Result<()> {
 }
 
 /// Parses `--timeline`. clap prints only the outermost error, so the causes are joined.
-pub(crate) fn parse_timeline(text: &str) -> Result<Timeline, String> {
+fn parse_timeline(text: &str) -> Result<Timeline, String> {
     Timeline::parse(text).map_err(|error| format!("{error:#}"))
 }
 

@@ -22,7 +22,6 @@ pub enum Parameter {
     /// Number of validators [default values: 4,7,10,16]
     Nodes,
     /// Share or number of hostile validators [default values: 0%,10%,20%,30%, of 10 validators]
-    #[value(alias = "byzantine")]
     Hostile,
     /// Constant latency of links [default values: 5ms,20ms,50ms,100ms]
     Latency,

@@ -15,9 +15,6 @@ use crate::verdict::Requested;
 use data::Data;
 use header::Header;
 
-#[doc(hidden)]
-pub use crate::compat::show::*;
-
 const TEMPLATE: &str = include_str!("../../../page/src/page.html");
 const STYLE: &str = include_str!("../../../page/src/page.css");
 
