@@ -13,7 +13,7 @@ const ADJACENT: &str = "adjacent-leaders";
 const ALTERNATING: &str = "alternating-leader";
 pub(crate) const FRAMING: &str = "frame-next-leader";
 
-/// They are not in [`STRATEGIES`](super::STRATEGIES), which is stable, and from which seeds draw.
+/// They are not in [`STRATEGIES`](super::STRATEGIES), from which seeds draw.
 pub(crate) const AGAINST_PROBATION: &[Strategy] = &[
     strategy(
         43,

@@ -55,7 +55,7 @@ const HIDING_RULES: &[Rule] = &[
     rule(On::Nullify, 1_000, Act::Drop),
 ];
 
-/// They are not in [`STRATEGIES`](super::STRATEGIES), which is stable, and from which seeds draw.
+/// They are not in [`STRATEGIES`](super::STRATEGIES), from which seeds draw.
 pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
     strategy(
         44,

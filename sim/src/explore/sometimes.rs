@@ -16,7 +16,7 @@ pub const RUNS: u64 = 400;
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`RunReport::counters`].
-pub const STATES: [&str; 58] = [
+pub const STATES: &[&str] = &[
     // Views.
     "view skipped",
     "several views skipped at once",
@@ -83,10 +83,6 @@ pub const STATES: [&str; 58] = [
     "block final before there was a dice key",
     "dice key made without every dealer",
     "bad dealer left out",
-];
-
-/// Further states. The length of [`STATES`] is part of the released API.
-const MORE_STATES: &[&str] = &[
     // New networks.
     "first block in time",
     // Frozen rolls.
@@ -199,10 +195,6 @@ const MORE_STATES: &[&str] = &[
     "wait for a roll among slow leaders",
 ];
 
-fn states() -> impl Iterator<Item = &'static str> {
-    STATES.iter().chain(MORE_STATES).copied()
-}
-
 /// Returns all kinds of bets. A large swarm must make a bet of each.
 pub fn kinds() -> BTreeSet<String> {
     Bet::all().map(kind).collect()
@@ -231,7 +223,7 @@ pub fn unreached(drawn: &[&RunReport]) -> Vec<String> {
         bet_on.extend(bets.map(kind));
         followed.extend(report.followed.keys().map(String::as_str));
     }
-    let states = states().filter(|name| !counters.contains_key(name));
+    let states = STATES.iter().copied().filter(|name| !counters.contains_key(name));
     let bets = kinds().into_iter().filter(|kind| !bet_on.contains(kind));
     let enough = drawn.len() as u64 >= RUNS_FOR_STRATEGIES;
     let strategies =
@@ -250,7 +242,7 @@ mod tests {
     fn large_swarm_missing_a_coverage_goal_is_vacuous() {
         let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let mut report = config.run().report;
-        report.counters = states().map(|name| (name.to_owned(), 1)).collect();
+        report.counters = STATES.iter().map(|name| ((*name).to_owned(), 1)).collect();
         report.followed = adversary::playable().map(|it| (it.name.to_owned(), 1)).collect();
         report.tally.bets = Bet::all().map(|bet| (bet.to_string(), 1)).collect();
         let size = RUNS as usize;
