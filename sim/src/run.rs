@@ -48,7 +48,7 @@ pub struct Watch<'a> {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunReport {
-    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    /// The [version](crate::VERSION) that made the run; `None` if stored by 0.5.0 or earlier.
     #[serde(default)]
     pub version: Option<String>,
     /// The configuration.

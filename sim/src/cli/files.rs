@@ -30,7 +30,7 @@ impl Kind {
             Self::Trace => start.starts_with(MAGIC),
             Self::SavedRun => has(&["{", "\"format\":", "\"commit\":", "\"protocol\":"]),
             Self::Page => has(&["<!doctype html>", "<title>bitcraps-sim</title>"]),
-            // Releases before 0.6.0 did not record their version.
+            // Reports stored by 0.5.0 or earlier have no version.
             Self::Reports => ["{\"version\":", "{\"config\":"]
                 .into_iter()
                 .any(|first| has(&[first, "\"config\":{\"seed\":"])),

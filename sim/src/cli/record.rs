@@ -18,8 +18,8 @@ pub(super) struct Record {
     pub(super) context: Context,
 }
 
-/// The keys that the command line adds to a report. Files of 0.4.0 and earlier have at most
-/// `vacuous`.
+/// The keys that the command line adds to a report. Files stored by 0.4.0 or earlier have at
+/// most `vacuous`.
 #[derive(Default)]
 pub(super) struct Context {
     pub(super) requested: Option<Requested>,

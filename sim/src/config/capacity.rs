@@ -48,7 +48,7 @@ impl RunConfig {
             u16::try_from(nodes).is_ok(),
             "a network has at most 65535 nodes, not {nodes}: lower --players or --relays"
         );
-        // Earlier releases ran such a network, given enough memory.
+        // Such a network runs, given enough memory.
         if !self.exceeds_genesis() {
             return Ok(());
         }

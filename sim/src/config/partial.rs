@@ -90,7 +90,7 @@ impl PartialConfig {
         if self.is_drawn || self.config == drawn {
             return true;
         }
-        // As 0.5.0 drew it.
+        // A drawn configuration that was stored by 0.5.0 has at most rules 4.
         if drawn.rules >= Some(rules::REDRAW) {
             drawn.rules = Some(rules::REDRAW);
             drawn.upgrade_ms = None;
@@ -166,8 +166,8 @@ fn unknown_field(given: &Value, known: &Value) -> Option<String> {
     })
 }
 
-/// Whether a report or saved run may be of a drawn configuration. Files of 0.4.0 and earlier do not
-/// say so, but one that lists missing events has requested them.
+/// Whether a report or saved run may be of a drawn configuration. Files stored by 0.4.0 or earlier
+/// do not say so, but one that lists missing events has requested them.
 fn may_be_drawn(file: &Value) -> bool {
     match &file["requested"] {
         Value::Null => file["vacuous"].as_array().is_none_or(Vec::is_empty),

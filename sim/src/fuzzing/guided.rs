@@ -1,7 +1,7 @@
 //! Selects the guided mode of `craps` and `transactions`, whose operations build on each other.
 
-/// The start of a guided input. It is long enough that no input of an earlier release has it by
-/// chance. The targets' dictionaries have it too.
+/// The start of a guided input. It is long enough that no other input has it by chance.
+/// The targets' dictionaries have it too.
 const PREFIX: &[u8] = b"guided:";
 
 /// Returns an input without the prefix, and whether it is guided.

@@ -4,8 +4,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
-use bitcraps_protocol::chain::BlockError;
-use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::chain::{BlockError, rules};
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event, Label, Record};

@@ -32,7 +32,7 @@ const FORMAT_WITH_EXTENSIONS: u32 = 2;
 pub struct FailedRun {
     /// Version of the file format.
     pub format: u32,
-    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    /// The [version](crate::VERSION) that made the run; `None` if stored by 0.5.0 or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
@@ -58,7 +58,7 @@ pub struct FailedRun {
 pub struct RecordedRun {
     /// Version of the file format.
     pub format: u32,
-    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    /// The [version](crate::VERSION) that made the run; `None` if stored by 0.5.0 or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.

@@ -51,7 +51,7 @@ pub struct Tested {
     /// Number of final blocks with a dice key that the validators generated.
     pub blocks_with_generated_key: u64,
     /// The configured rules of runs that recorded no block: those that ended before the first one, and
-    /// those of releases before 0.5.0.
+    /// those stored by 0.4.0 or earlier.
     pub rules_without_blocks: BTreeSet<u32>,
     /// The reasons for older rules that were neither requested by number nor drawn.
     pub reasons: BTreeSet<String>,
@@ -71,7 +71,8 @@ impl Tested {
 
     /// Adds the report of another run.
     pub fn add(&mut self, report: &RunReport) {
-        self.versions.insert(report.version.as_deref().unwrap_or("before 0.6.0").to_owned());
+        let version = report.version.as_deref().unwrap_or("before 0.6.0"); // Stored by 0.5.0.
+        self.versions.insert(version.to_owned());
         let count = |name: &str| report.counters.get(name).copied().unwrap_or(0);
         let counts = (rules::FIRST..).zip(RULES_COUNTERS.map(count));
         let counts: Vec<_> = counts.filter(|(_, blocks)| *blocks > 0).collect();

@@ -91,7 +91,7 @@ pub(super) fn lists(rng: &mut Rng) -> Result<()> {
     )
 }
 
-/// A list of a release before 0.3.0 has no height, and includes redeemed tickets.
+/// A list stored by 0.2.0 or earlier has no height, and includes redeemed tickets.
 pub(super) fn earlier_lists(rng: &mut Rng) -> Result<()> {
     let mut club = Club::new(rng)?;
     club.pay(&[("host", "cheat", 10), ("host", "ticket", 50), ("ticket", "anna", 50)])?;
