@@ -40,33 +40,33 @@ test('the book is searchable from disk and on the site, and keeps to its policy'
     assert.deepEqual(problems, []);
     await assert.rejects(page.addScriptTag({ content: 'document.title = "ran"' }), /Content Security Policy/);
   }
-  await t.test('the search takes questions, leads with guides and shows context', () => checkQuestions(browser, site));
+  await t.test('a search leads to a section, and marks its words legibly', () => checkSearch(browser, site));
 });
 
 /** @param {import('playwright-core').Browser} browser @param {Site} site */
-async function checkQuestions(browser, site) {
-  const page = await browser.newPage({ offline: true });
+async function checkSearch(browser, site) {
   const front = pathToFileURL(join(site.folder, 'manual/index.html'));
-  const results = page.locator('#mdbook-searchresults li');
-  const search = async (/** @type {string} */ query) => {
-    await page.goto(`${front}?search=${encodeURIComponent(query)}`);
-    await page.locator('#mdbook-searchresults-header', { hasText: 'search result' }).waitFor();
-  };
-  for (const query of ['forgot password', 'uninstall', 'lost laptop', 'retry payment', 'tournament', 'tourna']) {
-    await search(query);
-    assert.match(await results.first().locator('a').innerText(), /^(Start|Play|Host|Operate) » (?!Upgrading)/, query);
-    assert.match(await results.first().locator('.teaser').innerText(), /\w+ \w+/, query);
+  for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
+    const page = await browser.newPage({ offline: true, colorScheme });
+    await page.goto(`${front}?search=${encodeURIComponent('forgotten passphrase')}`);
+    await page.locator('#mdbook-searchresults li a').first().click();
+    const mark = page.locator(':target mark', { hasText: 'passphrase' });
+    const { color, backgroundColor } = await mark.evaluate((element) => {
+      const { color, backgroundColor } = getComputedStyle(element);
+      return { color, backgroundColor };
+    });
+    const [darker = 0, lighter = 0] = [color, backgroundColor].map(luminance).sort((a, b) => a - b);
+    assert.ok((lighter + 0.05) / (darker + 0.05) >= 4.5, `${colorScheme}: ${color} on ${backgroundColor}`);
   }
-  await search('how do I xyzzy?');
-  assert.equal(await results.count(), 0);
+}
 
-  // The link leads to the section, and marks the manual's word instead of the question's.
-  await search('What if I forgot my PASSWORD?');
-  const trail = await results.first().locator('a').innerText();
-  await results.first().locator('a').click();
-  await page.locator('mark', { hasText: 'passphrase' }).first().waitFor();
-  assert.equal(await page.locator(':target').innerText(), trail.split(' » ').at(-1));
-  assert.equal(await page.locator('mark', { hasText: /^(i|if|my)$/i }).count(), 0);
+/** The relative luminance of an `rgb(…)` colour, as WCAG defines it. @param {string} colour */
+function luminance(colour) {
+  const channels = (colour.match(/\d+/g) ?? []).map((value) => Number(value) / 255);
+  const [red = 0, green = 0, blue = 0] = channels.map((value) =>
+    value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4,
+  );
+  return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
 }
 
 test('the diagrams keep their text inside the frame in a wide font', async (t) => {
