@@ -1,5 +1,5 @@
-//! Lists the manual's pages for `bitcraps manual`, from the book's summary, finds the rules of its
-//! search, and tells `dev` the kind of build.
+//! Lists the manual's pages for `bitcraps manual`, from the book's summary, and tells `dev` the
+//! kind of build.
 //!
 //! The program includes the pages itself, so editing one does not rebuild the library. A packaged
 //! crate has no summary, and gets an empty list.
@@ -11,7 +11,6 @@ use std::{env, fs};
 
 /// The summary, relative to the repository.
 const SUMMARY: &str = "drivers/docs/book/SUMMARY.md";
-const SEARCH_RULES: &str = "drivers/docs/book/search.json";
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
@@ -19,9 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rustc-env=BUILD_PROFILE={}", env::var("PROFILE")?);
     let summary = Path::new("../..").join(SUMMARY);
     let mut pages = String::new();
-    let mut search_rules = r#""""#.to_owned();
     if summary.exists() {
-        search_rules = include_expression(SEARCH_RULES);
         println!("cargo::rerun-if-changed={}", summary.display());
         let mut part = "Start";
         // The first line is the summary's own heading.
@@ -35,7 +32,6 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     let directory = PathBuf::from(env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?);
-    fs::write(directory.join("search_rules.rs"), search_rules)?;
     Ok(fs::write(directory.join("pages.rs"), format!("&[\n{pages}]\n"))?)
 }
 

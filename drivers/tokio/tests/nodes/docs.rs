@@ -184,6 +184,21 @@ fn search_leads_with_a_guide_and_shows_its_context() {
 }
 
 #[test]
+fn search_takes_options_and_names_corrected_and_ignored_words() {
+    let home = tempfile::tempdir().unwrap();
+    let found = json(home.path(), &["manual", "xyzzy", "--aprove"]);
+    assert_eq!(found["corrected"], serde_json::json!({ "aprove": "approve" }));
+    assert_eq!(found["ignored"], serde_json::json!(["xyzzy"]));
+    let printed = answer(home.path(), &["manual", "xyzzy", "--aprove", "--text"]);
+    let header = [
+        r#"Searched for "approve" instead of "aprove"."#,
+        r#"Ignored "xyzzy", which the manual lacks."#,
+        r#"The best matches for "xyzzy --aprove":"#,
+    ];
+    assert_eq!(printed.lines().take(3).collect::<Vec<_>>(), header);
+}
+
+#[test]
 fn search_names_every_page_with_a_substring() {
     let home = tempfile::tempdir().unwrap();
     let summary = ROOT.join("drivers/docs/book/SUMMARY.md");

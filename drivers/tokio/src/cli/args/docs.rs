@@ -52,6 +52,7 @@ fn errors(root: &mut Command, page: &str, is_manual: bool) -> Vec<String> {
     let errors = commands.filter_map(|(line, is_complete)| {
         let words =
             shlex::Shlex::new(&line).take_while(|word| !word.starts_with(['|', '&', '<', '>']));
+        let words = super::manual::escape_options(root, words.map(Into::into).collect());
         let error = root.try_get_matches_from_mut(words).err()?;
         let value = error.get(ContextKind::InvalidValue).map(ToString::to_string);
         let is_fine = match (error.kind(), value.as_deref()) {

@@ -25,12 +25,14 @@ If the program was installed from a wheel or an archive, this opens the illustra
 browser. Otherwise, in a pipe, or if no browser opens, it prints the same pages as text. On Linux,
 a background process serves the book to this computer, and ends after an idle hour.
 
-Words that name no part or page are a search. It lists the best sections, with guides first.
+Words that name no part or page are a search. It lists the best sections, with guides first, and
+says which words it corrected or ignored.
 
 Examples:
   bitcraps manual host                  a part: play, host, operate, simulate, fuzz or embed
   bitcraps manual game-night | more     a page
-  bitcraps manual forgot my password    a search for some words, or a question";
+  bitcraps manual forgot my password    a search for some words, or a question
+  bitcraps manual --fair                a search for an option of another command";
 
 pub(super) const NETWORK_EXAMPLES: &str = "\
 Example with two validators, A and B:

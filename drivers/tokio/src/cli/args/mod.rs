@@ -9,6 +9,7 @@ mod help;
 mod history;
 mod host;
 mod layout;
+mod manual;
 mod network;
 mod node;
 mod node_flags;
@@ -65,7 +66,8 @@ impl Cli {
     /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
-        let matches = command.try_get_matches_from_mut(host::join_length(std::env::args_os()));
+        let words = manual::escape_options(&command, host::join_length(std::env::args_os()));
+        let matches = command.try_get_matches_from_mut(words);
         let matches = matches
             .unwrap_or_else(|error| exit::with_usage(&reworded(layout::with_simulator_tip(error))));
         Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))

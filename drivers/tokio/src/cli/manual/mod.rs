@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 use serde_json::json;
 
 use self::pages::{PAGES, Page};
-use self::search::Hit;
+use self::search::{Found, Hit};
 use super::exit::Usage;
 use super::output::{Output, aside, write_stdout};
 
@@ -24,7 +24,7 @@ struct Answer {
     text: String,
     /// The page at which the book opens. A search has none.
     page: Option<&'static Page>,
-    results: Vec<Hit<'static>>,
+    found: Found<'static>,
 }
 
 pub(super) fn run(words: &[String], wants_text: bool, output: Output) -> anyhow::Result<()> {
@@ -35,13 +35,19 @@ pub(super) fn run(words: &[String], wants_text: bool, output: Output) -> anyhow:
         !PAGES.is_empty(),
         "this build has no manual; install from a wheel, an archive or the repository"
     );
-    let topic = words.join(" ");
-    let Answer { text, page, results } = look_up(topic.trim(), output.is_screen())?;
+    let topic = words.iter().map(|word| word.trim()).collect::<Vec<_>>().join(" ");
+    let Answer { text, page, found } = look_up(topic.trim(), output.is_screen())?;
     if output.json {
         let file = page.and_then(Page::installed_file);
         let book = file.as_ref().map(|file| file.to_string_lossy());
-        let results: Vec<_> = results.iter().map(hit_json).collect();
-        let answer = json!({ "text": text, "book": book, "results": results });
+        let results: Vec<_> = found.hits.iter().map(hit_json).collect();
+        let answer = json!({
+            "text": text,
+            "book": book,
+            "results": results,
+            "corrected": found.corrected,
+            "ignored": found.ignored,
+        });
         return output.answer(&answer, String::new);
     }
     let mut notice = None;
@@ -75,21 +81,21 @@ fn look_up(topic: &str, is_screen: bool) -> anyhow::Result<Answer> {
         let text = list(PAGES.iter().filter(is_in_part))
             + HOW_TO_READ
             + "Search with:      bitcraps manual WORDS\n";
-        return Ok(Answer { text, page: Some(first), results: Vec::new() });
+        return Ok(Answer { text, page: Some(first), found: Found::default() });
     }
     if let Some(page) = pages::find(topic) {
         let text = page.text_with_unambiguous_links();
-        return Ok(Answer { text, page: Some(page), results: Vec::new() });
+        return Ok(Answer { text, page: Some(page), found: Found::default() });
     }
-    let results = search::search(PAGES, &serde_json::from_str(pages::SEARCH_RULES)?, topic);
+    let found = search::search(PAGES, topic);
     let mut others = search::pages_with_phrase(PAGES, topic);
-    others.retain(|page| results.iter().all(|hit| hit.page.path != page.path));
+    others.retain(|page| found.hits.iter().all(|hit| hit.page.path != page.path));
     let query = quote(topic);
-    if results.is_empty() && others.is_empty() {
+    if found.hits.is_empty() && others.is_empty() {
         let advice = "try other words, or list its topics with: bitcraps manual --text";
         return Err(Usage(format!("the manual does not mention {query}; {advice}")).into());
     }
-    Ok(Answer { text: describe(&query, &results, &others, is_screen), page: None, results })
+    Ok(Answer { text: describe(&query, &found, &others, is_screen), page: None, found })
 }
 
 fn quote(query: &str) -> String {
@@ -100,10 +106,19 @@ fn quote(query: &str) -> String {
 }
 
 /// Lists a search's results, and then the other pages that have the query as it was typed.
-fn describe(query: &str, results: &[Hit], others: &[&'static Page], is_screen: bool) -> String {
+fn describe(query: &str, found: &Found, others: &[&'static Page], is_screen: bool) -> String {
+    let Found { hits: results, corrected, ignored } = found;
     let mut blocks = Vec::new();
     if !results.is_empty() {
-        blocks.push(format!("The best matches for {query}:\n"));
+        let mut header = String::new();
+        for (typed, spelling) in corrected {
+            let _ = writeln!(header, "Searched for {spelling:?} instead of {typed:?}.");
+        }
+        if !ignored.is_empty() {
+            let words: Vec<_> = ignored.iter().map(|word| quote(word)).collect();
+            let _ = writeln!(header, "Ignored {}, which the manual lacks.", words.join(", "));
+        }
+        blocks.push(format!("{header}The best matches for {query}:\n"));
     }
     for Hit { page, heading, context } in results {
         let heading = heading.as_ref().map(|text| format!(" > {text}")).unwrap_or_default();

@@ -7,9 +7,6 @@ use std::{env, io};
 /// The pages in the order of the book. The first is its front page.
 pub(super) static PAGES: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 
-/// The contents of `drivers/docs/book/search.json`.
-pub(super) const SEARCH_RULES: &str = include!(concat!(env!("OUT_DIR"), "/search_rules.rs"));
-
 /// The book's directory, relative to the parent of the program's directory.
 const BOOK: [&str; 4] = ["share", "doc", "bitcraps", "manual"];
 const FRONT_PAGE: &str = "index.html";
@@ -89,7 +86,9 @@ impl Page {
 pub(super) fn find(topic: &str) -> Option<&'static Page> {
     static PATHS: LazyLock<Vec<String>> =
         LazyLock::new(|| PAGES.iter().map(|page| key(page.path)).collect());
-    let wanted = key(topic);
+    // Whoever types this means the game's rules. Links to the specification's index end in `.md`.
+    let is_rules = ["rules", "the rules"].iter().any(|rules| topic.eq_ignore_ascii_case(rules));
+    let wanted = key(if is_rules { "learn-craps" } else { topic });
     let suffix = format!("/{wanted}");
     let exact = PATHS.iter().position(|path| *path == wanted);
     let index = exact
@@ -132,6 +131,13 @@ mod tests {
     #[test]
     fn name_that_several_pages_share_keeps_its_released_page() {
         assert_eq!(find("nights").map(|page| page.path), Some("drivers/docs/reference/nights.md"));
+    }
+
+    #[test]
+    fn rules_are_those_of_craps_except_as_a_link() {
+        let title = |topic| find(topic).map(|page| page.title);
+        assert_eq!(title("Rules"), Some("Learn craps"));
+        assert_eq!(title("rules.md#s2"), Some("Index of rules"));
     }
 
     #[test]

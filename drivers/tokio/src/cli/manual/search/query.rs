@@ -1,174 +1,194 @@
 //! Turns a question into the terms to look for, and finds those terms in a text.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// Later words of a query are ignored.
-const MAX_WORDS: usize = 40;
-/// The weight of a synonym, relative to the typed word.
-const SYNONYM_WEIGHT: f32 = 0.75;
+use super::words;
 
-/// The rules that this search shares with the book's. The book's README describes them.
+/// Later words of a question are left out.
+const MAX_WORDS: usize = 40;
+
+/// The contents of `rules.toml`, which describes them.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::cli::manual) struct Rules {
-    pub(super) weights: BTreeMap<String, f32>,
-    suffixes: Vec<SuffixStep>,
+pub(super) struct Rules {
     stop_words: String,
-    synonyms: Vec<String>,
-}
-
-/// Removes the first of `endings` that leaves at least `keep` letters.
-#[derive(Deserialize)]
-struct SuffixStep {
-    endings: Vec<String>,
-    keep: usize,
+    pub(super) synonyms: Vec<String>,
+    pub(super) weights: BTreeMap<String, f32>,
 }
 
 /// The stems of consecutive words.
 type Phrase = Vec<String>;
 
 impl Rules {
-    /// Returns the start of a lowercase word that its plural and its tenses share.
-    pub(super) fn stem<'a>(&self, word: &'a str) -> &'a str {
-        let mut stem = word;
-        for SuffixStep { endings, keep } in &self.suffixes {
-            let mut rests = endings.iter().filter_map(|ending| stem.strip_suffix(ending.as_str()));
-            stem = rests.find(|rest| rest.len() >= *keep).unwrap_or(stem);
-        }
-        match stem.as_bytes() {
-            // "betting" and "bet".
-            [_, _, .., a, b] if a == b && a.is_ascii_alphabetic() => &stem[..stem.len() - 1],
-            _ => stem,
-        }
+    pub(super) fn load() -> Self {
+        toml::from_str(include_str!("rules.toml")).expect("the tests load the same file")
     }
 
-    fn phrase(&self, text: &str) -> Phrase {
-        words(text).into_iter().map(|word| self.stem(word).to_owned()).collect()
+    /// Returns the stop words and the synonyms as one text.
+    pub(super) fn words(&self) -> String {
+        self.synonyms.join(" ") + " " + &self.stop_words
     }
 
-    /// Returns the synonyms of every phrase that has some.
-    fn thesaurus(&self) -> BTreeMap<Phrase, Vec<Phrase>> {
-        let phrases =
-            |list: &str| list.split(',').map(|text| self.phrase(text)).collect::<Vec<_>>();
+    pub(super) fn is_stop_word(&self, word: &str) -> bool {
+        self.stop_words.split_ascii_whitespace().any(|stop_word| stop_word == word)
+    }
+
+    /// Returns the synonyms of the phrases that may occur in `stems`.
+    fn thesaurus(&self, stems: &[String]) -> BTreeMap<Phrase, Vec<&str>> {
+        let may_occur = |text: &&str| stems.iter().any(|stem| text.starts_with(prefix(stem)));
         let mut thesaurus = BTreeMap::<_, Vec<_>>::new();
         for line in &self.synonyms {
-            let (typed, meant) = line.split_once("=>").unwrap_or((line, line));
-            let meant = phrases(meant);
-            for phrase in phrases(typed) {
-                thesaurus.entry(phrase).or_default().extend_from_slice(&meant);
+            let (typed, meant) = line.split_once(" => ").unwrap_or((line, line));
+            for text in typed.split(", ").filter(may_occur) {
+                thesaurus.entry(words::stems(text)).or_default().extend(meant.split(", "));
             }
         }
         thesaurus
     }
+}
 
-    fn is_stop_word(&self, word: &str) -> bool {
-        self.stop_words.split(' ').any(|stop_word| stop_word == word)
-    }
+/// Returns how all words with this stem start. Stemming may change the last letter: "retri".
+fn prefix(stem: &str) -> &str {
+    if stem.len() > 2 { &stem[..stem.len() - 1] } else { stem }
 }
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Role {
-    /// A word, or a phrase of the list of synonyms.
-    Word,
-    /// Two words of the query, side by side.
+    /// A word or a phrase of the question, or any of its synonyms.
+    Meaning,
+    /// The same without the synonyms.
+    Wording,
+    /// Two words of the question, side by side.
     Pair,
+    /// An option with its dashes.
+    Option,
+    /// A phrase in double quotes.
     Quotation,
 }
 
-/// One way to write a term.
-pub(super) struct Variant {
-    /// The index of the term in [`Query::roles`].
-    pub(super) term: usize,
-    pub(super) weight: f32,
-    /// Indices into [`Query::stems`].
-    phrase: Vec<usize>,
+/// Something that a text may have.
+pub(super) struct Term {
+    pub(super) role: Role,
+    /// The question's words, in lowercase.
+    pub(super) typed: String,
+    /// The ways to write it, as indices into [`Query::stems`].
+    phrases: Vec<Vec<usize>>,
 }
 
-pub(super) struct Query<'a> {
-    rules: &'a Rules,
-    /// The role of each term.
-    pub(super) roles: Vec<Role>,
-    /// The variants of all terms. Each term's first is the one that was typed.
-    pub(super) variants: Vec<Variant>,
-    stems: Vec<String>,
+pub(super) struct Query {
+    pub(super) terms: Vec<Term>,
+    stems: Vec<Stem>,
     /// Indices into `stems` by [`initials`], so that few words of a text need stemming.
     by_initials: Vec<Vec<usize>>,
+    /// The words of the texts so far that start like a stem, and the index of their stem.
+    stemmed: RefCell<BTreeMap<String, Option<usize>>>,
 }
 
-impl<'a> Query<'a> {
-    pub(super) fn parse(rules: &'a Rules, text: &str) -> Self {
+struct Stem {
+    text: String,
+    /// The terms with a phrase that ends in this stem.
+    ends: Vec<usize>,
+}
+
+impl Query {
+    /// Parses a question, with other words in the place of the keys of `corrections`.
+    pub(super) fn parse(rules: &Rules, text: &str, corrections: &BTreeMap<String, String>) -> Self {
         let mut query = Self {
-            rules,
-            roles: Vec::new(),
-            variants: Vec::new(),
+            terms: Vec::new(),
             stems: Vec::new(),
             by_initials: vec![Vec::new(); INITIALS],
+            stemmed: RefCell::default(),
         };
         let text = text.to_ascii_lowercase().replace(['“', '”'], "\"");
-        let mut typed = words(&text);
-        typed.truncate(MAX_WORDS);
-        let stems: Phrase = typed.iter().map(|word| rules.stem(word).to_owned()).collect();
-        let thesaurus = rules.thesaurus();
-        let mut start = 0;
-        while start < stems.len() {
-            // "Back up" is one term, although "up" is a stop word.
-            let mut ends = (start + 2..=stems.len()).rev();
-            let end = ends.find(|&end| thesaurus.contains_key(&stems[start..end]));
-            let phrase = &stems[start..end.unwrap_or(start + 1)];
-            if phrase.len() > 1 || !rules.is_stop_word(typed[start]) {
-                query.add(Role::Word, phrase, thesaurus.get(phrase).map_or(&[], Vec::as_slice));
-            }
-            start += phrase.len();
+        let read = |text| -> Vec<&str> {
+            let correct = |word| corrections.get(word).map_or(word, String::as_str).split(' ');
+            words::split(text).into_iter().flat_map(correct).take(MAX_WORDS).collect()
+        };
+        let quotations = text.split('"').skip(1).step_by(2).map(read);
+        for quotation in quotations.filter(|words| !words.is_empty()).take(MAX_WORDS) {
+            query.add(Role::Quotation, &quotation, &[]);
         }
-        for (pair, stems) in typed.windows(2).zip(stems.windows(2)) {
-            if !pair.iter().any(|word| rules.is_stop_word(word)) {
-                query.add(Role::Pair, stems, &[]);
+        let mut in_options = Vec::new();
+        for word in text.split_whitespace().take(MAX_WORDS) {
+            let option = read(word.split_once('=').map_or(word, |(name, _value)| name));
+            if option.first() == Some(&words::DASHES) {
+                query.add(Role::Option, &option, &[]);
+                in_options.extend(option);
             }
         }
-        for quotation in text.split('"').skip(1).step_by(2).take(MAX_WORDS) {
-            let words = words(quotation).into_iter().take(MAX_WORDS);
-            let phrase: Phrase = words.map(|word| rules.stem(word).to_owned()).collect();
-            if !phrase.is_empty() {
-                query.add(Role::Quotation, &phrase, &[]);
+        let mut typed = read(&text);
+        typed.retain(|&word| word != words::DASHES);
+        query.add_words(rules, &typed, &in_options);
+        for pair in typed.windows(2) {
+            if !pair.iter().all(|word| rules.is_stop_word(word)) {
+                query.add(Role::Pair, pair, &[]);
             }
         }
         query
     }
 
-    fn add(&mut self, role: Role, typed: &[String], synonyms: &[Phrase]) {
-        let term = self.roles.len();
-        self.roles.push(role);
-        let synonyms = synonyms.iter().map(|phrase| (phrase.as_slice(), SYNONYM_WEIGHT));
-        for (phrase, weight) in [(typed, 1.0)].into_iter().chain(synonyms) {
-            let phrase: Vec<_> = phrase.iter().map(|stem| self.intern(stem)).collect();
-            if !self.variants.iter().any(|known| known.term == term && known.phrase == phrase) {
-                self.variants.push(Variant { term, weight, phrase });
+    /// Adds each word or known phrase. The name of an option is exact, so it gets no synonyms.
+    fn add_words(&mut self, rules: &Rules, typed: &[&str], in_options: &[&str]) {
+        let stems: Phrase = typed.iter().copied().map(words::stem).collect();
+        let thesaurus = rules.thesaurus(&stems);
+        let mut start = 0;
+        while start < stems.len() {
+            // "Back up" is one term, although "up" is a stop word.
+            let mut ends = (start + 2..=stems.len()).rev();
+            let end = ends.find(|&end| thesaurus.contains_key(&stems[start..end]));
+            let end = end.unwrap_or(start + 1);
+            if end > start + 1 || !rules.is_stop_word(typed[start]) {
+                let synonyms = match thesaurus.get(&stems[start..end]) {
+                    Some(synonyms) if !in_options.contains(&typed[start]) => &synonyms[..],
+                    Some(_) | None => &[],
+                };
+                self.add(Role::Meaning, &typed[start..end], synonyms);
+                if !typed[start..end].iter().all(|word| rules.is_stop_word(word)) {
+                    self.add(Role::Wording, &typed[start..end], &[]);
+                }
             }
+            start = end;
         }
     }
 
-    fn intern(&mut self, stem: &str) -> usize {
-        self.stems.iter().position(|known| known == stem).unwrap_or_else(|| {
-            self.by_initials[initials(stem.as_bytes())].push(self.stems.len());
-            self.stems.push(stem.to_owned());
+    fn add(&mut self, role: Role, typed: &[&str], synonyms: &[&str]) {
+        let mut term = Term { role, typed: typed.join(" "), phrases: Vec::new() };
+        if self.terms.iter().any(|known| known.role == role && known.typed == term.typed) {
+            return;
+        }
+        for words in synonyms.iter().map(|text| words::split(text)).chain([typed.to_vec()]) {
+            let phrase: Vec<_> = words.iter().map(|word| self.intern(words::stem(word))).collect();
+            let ends = &mut self.stems[phrase[phrase.len() - 1]].ends;
+            if !ends.contains(&self.terms.len()) {
+                ends.push(self.terms.len());
+            }
+            term.phrases.push(phrase);
+        }
+        self.terms.push(term);
+    }
+
+    fn intern(&mut self, text: String) -> usize {
+        self.stems.iter().position(|known| known.text == text).unwrap_or_else(|| {
+            self.by_initials[initials(&text)].push(self.stems.len());
+            self.stems.push(Stem { text, ends: Vec::new() });
             self.stems.len() - 1
         })
     }
 
-    /// Returns the index of a variant for each time that it occurs in `text`.
+    /// Returns the index of a term for each time that it occurs in `text`.
     pub(super) fn find_in(&self, text: &str) -> Vec<usize> {
-        let text = text.to_ascii_lowercase();
         let mut found = Vec::new();
         // The stems of the latest words, since the last word that the query lacks.
         let mut run = Vec::new();
-        for_each_word(&text, |word| {
+        words::for_each(&text.to_ascii_lowercase(), |word| {
             let Some(stem) = self.stem_index(word) else { return run.clear() };
             run.push(stem);
-            for (index, Variant { phrase, .. }) in self.variants.iter().enumerate() {
-                if phrase[phrase.len() - 1] == stem && run.ends_with(phrase) {
-                    found.push(index);
+            for &term in &self.stems[stem].ends {
+                if self.terms[term].phrases.iter().any(|phrase| run.ends_with(phrase)) {
+                    found.push(term);
                 }
             }
         });
@@ -176,65 +196,29 @@ impl<'a> Query<'a> {
     }
 
     fn stem_index(&self, word: &str) -> Option<usize> {
-        let candidates = &self.by_initials[initials(word.as_bytes())];
-        if candidates.is_empty() || !candidates.iter().any(|&at| word.starts_with(&*self.stems[at]))
-        {
+        let candidates = &self.by_initials[initials(word)];
+        let starts_like = |&at: &usize| word.starts_with(prefix(&self.stems[at].text));
+        if candidates.is_empty() || !candidates.iter().any(starts_like) {
             return None;
         }
-        let stem = self.rules.stem(word);
-        candidates.iter().copied().find(|&at| self.stems[at] == stem)
+        if let Some(&index) = self.stemmed.borrow().get(word) {
+            return index;
+        }
+        let stem = words::stem(word);
+        let index = candidates.iter().copied().find(|&at| self.stems[at].text == stem);
+        self.stemmed.borrow_mut().insert(word.to_owned(), index);
+        index
     }
 }
 
-const INITIALS: usize = 1 << 12;
+const INITIALS: usize = 1 << 10;
 
-/// Hashes a word's first three letters, which stemming never removes.
-fn initials(word: &[u8]) -> usize {
-    let hash = match *word {
-        [a, b, c, ..] => (a as usize * 31 + b as usize) * 31 + c as usize,
-        [a, b] => a as usize * 31 + b as usize,
-        [a] => a as usize,
+/// Hashes a word's first two letters, which its stem shares.
+fn initials(word: &str) -> usize {
+    let hash = match *word.as_bytes() {
+        [first, second, ..] => first as usize * 31 + second as usize,
+        [first] => first as usize,
         [] => 0,
     };
     hash % INITIALS
-}
-
-fn words(text: &str) -> Vec<&str> {
-    let mut words = Vec::new();
-    for_each_word(text, |word| words.push(word));
-    words
-}
-
-/// Visits the words of lowercase Markdown, except articles and the targets of links.
-///
-/// Every byte of the manual passes through here, and this crate is not optimised: a plain loop is
-/// several times faster than `split`.
-fn for_each_word<'a>(text: &'a str, mut visit: impl FnMut(&'a str)) {
-    let mut visit = |word: &'a str| {
-        // Without them, "end my game" and "End the game" are the same pair.
-        if !matches!(word.as_bytes(), b"a" | b"an" | b"the" | b"my" | b"your") {
-            visit(word);
-        }
-    };
-    let bytes = text.as_bytes();
-    let (mut start, mut at, mut is_in_target) = (0, 0, false);
-    let length = bytes.len();
-    while at < length {
-        let byte = bytes[at];
-        if !matches!(byte, b'a'..=b'z' | b'0'..=b'9') {
-            if start < at && !is_in_target {
-                visit(&text[start..at]);
-            }
-            match byte {
-                b'(' => is_in_target = at > 0 && bytes[at - 1] == b']',
-                b')' | b' ' => is_in_target = false,
-                _ => {}
-            }
-            start = at + 1;
-        }
-        at += 1;
-    }
-    if start < length {
-        visit(&text[start..]);
-    }
 }

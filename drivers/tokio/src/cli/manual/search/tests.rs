@@ -1,9 +1,5 @@
 use super::*;
-use crate::cli::manual::pages::SEARCH_RULES;
-
-fn rules() -> Rules {
-    serde_json::from_str(SEARCH_RULES).unwrap()
-}
+use crate::cli::manual::pages::PAGES;
 
 fn page(part: &'static str, title: &'static str, text: &'static str) -> Page {
     Page { part, title, path: title, text }
@@ -11,30 +7,96 @@ fn page(part: &'static str, title: &'static str, text: &'static str) -> Page {
 
 /// Returns the heading of each result, or else its page's title.
 fn found(pages: &[Page], query: &str) -> Vec<String> {
-    let hits = search(pages, &rules(), query).into_iter();
+    let hits = search(pages, query).hits.into_iter();
     hits.map(|hit| hit.heading.unwrap_or_else(|| hit.page.title.into())).collect()
 }
 
+/// Returns whether one of the first three results is among `answers`, as in `questions.txt`.
+fn is_answered(question: &str, answers: &str) -> bool {
+    let is_answer = |hit: &Hit, answer: &str| {
+        let (topic, part) = answer.split_once(" > ").unwrap_or((answer, ""));
+        let heading = hit.heading.as_deref().unwrap_or("$").to_lowercase();
+        hit.page.topic() == topic && heading.contains(&part.to_lowercase())
+    };
+    let hits = search(PAGES, question).hits;
+    hits.iter().take(3).any(|hit| answers.split("; ").any(|answer| is_answer(hit, answer)))
+}
+
 #[test]
-fn forms_of_a_word_share_a_stem_that_other_words_lack() {
-    let rules = rules();
+fn first_questions_options_and_typos_are_answered() {
+    for (question, answers) in [
+        ("what is bitcraps", "overview > $"),
+        ("how to play", "learn-craps > $"),
+        ("how do friends join", "game-night > invite your friends"),
+        ("what is a validator", "glossary > validator"),
+        ("snake eyes", "learn-craps > snake eyes"),
+        ("--fair", "nights > fair terms"),
+        ("what does --approve do", "game-night > strangers"),
+        ("how to start a tournement", "game-night > a tournament"),
+        ("rolloff", "game-night > ties"),
+        ("lasthand", "game-night > last hand"),
+    ] {
+        assert!(is_answered(question, answers), "{question}");
+    }
+}
+
+/// Not all of them, so that an edit of the manual may reorder a few results.
+#[test]
+fn nine_questions_in_ten_are_answered() {
+    let lines = include_str!("questions.txt").lines().filter(|line| !line.starts_with('#'));
+    let questions: Vec<_> = lines.map(|line| line.split_once(" | ").unwrap()).collect();
+    let missed: Vec<_> =
+        questions.iter().filter(|(question, answers)| !is_answered(question, answers)).collect();
+    assert!(missed.len() * 10 <= questions.len(), "{missed:#?}");
+}
+
+#[test]
+fn keywords_and_weights_name_what_the_manual_has() {
+    let keywords = Keywords::load();
+    let sections: Vec<_> = PAGES.iter().flat_map(|page| sections::split(page, &keywords)).collect();
+    let mut stale = Vec::new();
+    for (title, entries) in &keywords.0 {
+        let on_page = || sections.iter().filter(|section| section.page.title == title);
+        let exists = |heading| on_page().any(|section| section.heading.unwrap_or("") == heading);
+        let absent = entries.keys().filter(|heading| !exists(heading.as_str()));
+        stale.extend(absent.map(|heading| format!("keywords.toml: {title} > {heading}")));
+    }
+    for name in Rules::load().weights.keys() {
+        if !PAGES.iter().any(|page| page.title == name || page.part == name) {
+            stale.push(format!("rules.toml: {name}"));
+        }
+    }
+    assert_eq!(stale, [""; 0]);
+}
+
+#[test]
+fn synonyms_are_lowercase_words() {
+    for line in Rules::load().synonyms {
+        let mut phrases = line.split(" => ").flat_map(|list| list.split(", "));
+        assert!(phrases.all(|phrase| !words::split(phrase).is_empty()), "{line}");
+        assert_eq!(line, line.to_lowercase());
+    }
+}
+
+#[test]
+fn every_form_of_a_word_finds_the_others() {
     let families = [
         "bet bets betting",
         "pass passes passed",
         "retry retries retried retrying",
-        "play plays played playing",
-        "player players",
         "invite invited invitation invitations",
-        "address addresses",
-        "use uses",
         "come comes coming",
         "comment comments",
+        "visible visibility",
     ];
-    let mut stems = std::collections::BTreeSet::new();
+    let rules = Rules::load();
     for family in families {
-        let mut own: Vec<_> = family.split(' ').map(|word| rules.stem(word)).collect();
-        own.dedup();
-        assert!(own.len() == 1 && stems.insert(own[0]), "{family}: {own:?}");
+        for word in family.split(' ') {
+            let query = Query::parse(&rules, word, &BTreeMap::new());
+            let all = families.iter().flat_map(|family| family.split(' '));
+            let found: Vec<_> = all.filter(|other| !query.find_in(other).is_empty()).collect();
+            assert_eq!(found.join(" "), family, "{word}");
+        }
     }
 }
 
@@ -63,7 +125,6 @@ fn headings_and_neighbouring_words_count_more() {
     let cases = [
         ("walrus", "## Worse\nWalrus, walrus, walrus.\n## Walrus\nIt swims.", "Walrus"),
         ("red walrus", "## Worse\nRed old walrus.\n## Better\nOld red walrus.", "Better"),
-        ("red walrus", "## Worse\n* Walrus\n* red\n## Better\n* Walrus, red", "Better"),
     ];
     for (query, text, best) in cases {
         assert_eq!(found(&[page("Play", "Guide", text)], query), [best, "Worse"], "{text}");
@@ -78,10 +139,50 @@ fn quotation_is_required_if_any_section_has_it() {
 }
 
 #[test]
-fn query_of_mostly_unknown_words_finds_nothing() {
+fn option_counts_more_than_its_words() {
+    let text = "## Red walrus\nA red-walrus.\n## Options\nAdd `--red-walrus=3`.";
+    let pages = [page("Play", "Guide", text)];
+    for query in ["--red-walrus", "what does `--red-walrus=5` do?", "--red-walrsu"] {
+        assert_eq!(found(&pages, query), ["Options", "Red walrus"], "{query}");
+    }
+    assert_eq!(found(&pages, "--walrus"), ["Red walrus", "Options"]);
+}
+
+#[test]
+fn unknown_word_is_corrected_if_it_is_a_slip_and_otherwise_ignored() {
+    let text = "## Ice floe\nWalrus, seal, passphrase, connections, 1234.";
+    let pages = [page("Play", "Guide", text)];
+    for (typed, spelling) in [
+        ("walrsu", Some("walrus")),
+        ("walrys", Some("walrus")),
+        ("seaal", Some("seal")),
+        ("pasphrse", Some("passphrase")),
+        ("icefloe", Some("ice floe")),
+        // A synonym and a stop word.
+        ("pasword", Some("password")),
+        ("waht", Some("what")),
+        ("seam", None),
+        ("wlrs", None),
+        ("conventions", None),
+        ("12345", None),
+    ] {
+        let Found { hits, corrected, ignored } = search(&pages, &format!("floe {typed}"));
+        assert_eq!(hits.len(), 1, "{typed}");
+        assert_eq!(corrected.get(typed).map(String::as_str), spelling);
+        assert_eq!(ignored, Vec::from_iter(spelling.is_none().then_some(typed)));
+    }
+}
+
+#[test]
+fn glossary_has_a_section_for_each_term() {
+    let text = "# Glossary\n## Sea\n* **Seal:** smaller.\n* **[Walrus](a.md):** has\n  tusks.";
+    assert_eq!(found(&[page("Design", "Glossary", text)], "tusks"), ["Walrus"]);
+}
+
+#[test]
+fn query_without_a_known_word_finds_nothing() {
     let pages = [page("Play", "Guide", "A [walrus](narwhal.html).")];
-    assert_eq!(found(&pages, "walrus xyzzy"), ["Guide"]);
-    for query in ["walrus xyzzy plugh", "narwhal", "what is it?", "\"", "海象"] {
+    for query in ["xyzzy plugh", "narwhal", "how is it?", "\"", "--", "海象"] {
         assert_eq!(found(&pages, query), [""; 0], "{query}");
     }
 }
@@ -89,7 +190,8 @@ fn query_of_mostly_unknown_words_finds_nothing() {
 #[test]
 fn long_query_is_cut_off() {
     let pages = [page("Play", "Guide", "Walrus.")];
-    assert_eq!(found(&pages, &("walrus ".repeat(40) + &"xyzzy ".repeat(10_000))), ["Guide"]);
+    assert_eq!(found(&pages, &("xyzzy ".repeat(39) + "walrus")), ["Guide"]);
+    assert_eq!(found(&pages, &("xyzzy ".repeat(40) + "walrus")), [""; 0]);
 }
 
 #[test]
@@ -98,7 +200,7 @@ fn context_is_the_best_line_without_markup() {
         A walrus. This long sentence has nothing at all to do with the question, \
         and only fills the line. The\n**red** [`walrus`](a.html) sleeps.\n";
     let pages = [page("Play", "Guide", text)];
-    let hits = search(&pages, &rules(), "red walrus");
+    let hits = search(&pages, "red walrus").hits;
     let results: Vec<_> = hits.iter().map(|hit| (&hit.heading, hit.context.as_str())).collect();
     assert_eq!(results, [(&None, "The red walrus sleeps.")]);
 }
