@@ -6,7 +6,6 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::State;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::node::Node;
 use serde::{Deserialize, Serialize};
 
 use crate::names::{Directory, is_label};
@@ -17,27 +16,6 @@ use crate::{RequestError, parse_peer};
 pub fn find_account(state: &State, id: &str) -> Result<AccountView, RequestError> {
     let peer = if is_label(id) { Directory::of(state).find(id) } else { parse_peer(id) }?;
     Ok(AccountView::of(peer, state.account(&peer)))
-}
-
-/// `GET /v1/supply`: returns the distribution of the chip supply.
-pub fn supply(node: &Node) -> SupplyView {
-    supply_at(node.header().height, node.state())
-}
-
-fn supply_at(height: Height, state: &State) -> SupplyView {
-    let balances: u64 = state.accounts().map(|(_, account)| account.balance.0).sum();
-    SupplyView {
-        height: height.0,
-        state_root: state.root().to_string(),
-        supply: state.supply().0,
-        accounts: balances + escrow(state),
-        tables: state.tables().map(|(_, entry)| entry.table.held().0).sum(),
-        conserved: state.conserved(),
-    }
-}
-
-fn escrow(state: &State) -> u64 {
-    state.games().map(|(_, game)| game.escrow().0).sum()
 }
 
 /// An account's balance and nonce.
@@ -57,9 +35,10 @@ pub struct AccountView {
     pub proved_at: Option<u64>,
 }
 
-/// The distribution of the chip supply after a block.
+/// The distribution of the chip supply, with the chips in escrow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+// Generated clients know the schema by this name.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "EscrowedSupply"))]
 pub struct SupplyView {
     /// The block height.
     pub height: u64,
@@ -73,31 +52,26 @@ pub struct SupplyView {
     pub tables: u64,
     /// Whether `accounts` and `tables` add up to `supply`.
     pub conserved: bool,
-}
-
-/// The distribution of the chip supply, with the chips in escrow.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct EscrowedSupply {
-    /// The distribution.
-    #[serde(flatten)]
-    pub supply: SupplyView,
     /// The part of `accounts` that hosts have set aside for invitations.
     #[serde(default)]
     pub escrow: u64,
 }
 
-impl EscrowedSupply {
-    /// Adds up the chips in the node's state.
-    pub fn of(node: &Node) -> Self {
-        Self::at(node.header().height, node.state())
-    }
-
+impl SupplyView {
     /// Adds up the chips in the state after the block at `height`. That takes time linear in the
     /// number of accounts, so a driver should call it on a clone of the state, on another thread.
     pub fn at(height: Height, state: &State) -> Self {
-        Self { supply: supply_at(height, state), escrow: escrow(state) }
+        let balances: u64 = state.accounts().map(|(_, account)| account.balance.0).sum();
+        let escrow = state.games().map(|(_, game)| game.escrow().0).sum();
+        Self {
+            height: height.0,
+            state_root: state.root().to_string(),
+            supply: state.supply().0,
+            accounts: balances + escrow,
+            tables: state.tables().map(|(_, entry)| entry.table.held().0).sum(),
+            conserved: state.conserved(),
+            escrow,
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use bitcraps_protocol::chain::game::{
     Game, GameRejection, InvitationTerms, MEMBERS, claim_outcome,
 };
 use bitcraps_protocol::identity::PeerId;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::game::is_full;
 use crate::request::optional_amount;
@@ -20,22 +20,37 @@ use crate::ticket::GroupPass;
 pub const MAX_REFUSALS: u32 = 20;
 
 /// A request to create or renew the invitation to this node's game.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+// Generated clients know the schema by this name.
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "GroupInvitationRequest")
+)]
 #[serde(default, deny_unknown_fields)]
-pub struct GroupInvitationRequest {
+#[non_exhaustive]
+pub struct GroupRenewal {
     /// The chips that each new member receives; `None` selects the game's buy-in. If omitted, a
     /// renewal keeps the current value, and a first invitation has the game's buy-in.
-    #[serde(deserialize_with = "optional_amount")]
+    #[serde(deserialize_with = "optional_amount", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<crate::schema::Amount>"))]
     pub buy_in: Option<u64>,
-    /// The maximum number of new members, from 1 to 128.
+    /// The maximum number of new members, from 1 to 128. If omitted, a renewal keeps the current
+    /// value, and a first invitation has `8`.
+    #[serde(deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "u16"))]
     #[doc(alias = "max_members")]
-    pub places: u16,
-    /// The time for which the link admits new members, in seconds.
-    pub expires_in_seconds: u64,
-    /// Whether the host must admit each player.
-    pub needs_approval: bool,
+    pub places: Option<u16>,
+    /// The time for which the link admits new members, in seconds. If omitted, a renewal keeps the
+    /// current value, and a first invitation has `43200`.
+    #[serde(deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
+    pub expires_in_seconds: Option<u64>,
+    /// Whether the host must admit each player. If omitted, a renewal keeps the current value, and
+    /// a first invitation has `false`.
+    #[serde(deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "bool"))]
+    pub needs_approval: Option<bool>,
     /// Whether to invalidate the current link. Otherwise it is reused, unless it was revoked.
     pub new_link: bool,
     /// Whether to return the current invitation unchanged, even if it is full or has expired,
@@ -43,23 +58,34 @@ pub struct GroupInvitationRequest {
     pub keep_current: bool,
     /// The game's table. If the node hosts no game yet, one is started there.
     pub table: Option<u32>,
+    /// Whether the request had `"buy_in": null`, which asks for the game's buy-in. The node sets it.
+    #[serde(skip)]
+    pub wants_usual_buy_in: bool,
 }
 
-impl Default for GroupInvitationRequest {
-    fn default() -> Self {
-        Self {
-            buy_in: None,
-            places: 8,
-            expires_in_seconds: 12 * 60 * 60,
-            needs_approval: false,
-            new_link: false,
-            keep_current: false,
-            table: None,
-        }
+impl GroupRenewal {
+    /// Sets a lifetime that is known to be in seconds. One that the API would refuse, because it
+    /// looks like milliseconds, is shortened by a second.
+    pub fn set_lifetime(&mut self, seconds: Option<u64>) {
+        self.expires_in_seconds =
+            seconds.map(|seconds| seconds - u64::from(looks_like_ms(seconds)));
     }
 }
 
-/// A group invitation.
+/// Whether a lifetime is a multiple of five minutes in milliseconds. In seconds, such a number is a
+/// whole number of days only every 125 days.
+pub const fn looks_like_ms(seconds: u64) -> bool {
+    seconds > 0 && seconds.is_multiple_of(300_000)
+}
+
+/// Deserializes a term that may be omitted, but not be `null`.
+fn not_null<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
+}
+
+/// A group invitation, with its short code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
@@ -83,10 +109,28 @@ pub struct GroupInvitationView {
     pub is_new_link: bool,
     /// The node addresses in the ticket.
     pub hints: Vec<String>,
+    /// Absent if the invitation has expired, or if links do not lead directly to this node's page
+    /// on the local network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub short_code: Option<ShortCodeView>,
+}
+
+/// The short forms of a group link, which work only on the local network.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct ShortCodeView {
+    /// The page's address, such as `192.168.1.20:7713`.
+    pub address: String,
+    /// The code to type there, such as `K7HM-3XPD`.
+    pub code: String,
+    /// The URL that combines the address and the code.
+    pub link: String,
+    /// A longer URL for a QR code. It also works while wrong guesses block the code.
+    pub qr_link: String,
 }
 
 impl GroupInvitationView {
-    /// Describes the invitation with these terms.
+    /// Describes the invitation with these terms, without a short code.
     pub fn new(
         ticket: String,
         table: u32,
@@ -105,6 +149,7 @@ impl GroupInvitationView {
             needs_approval,
             is_new_link,
             hints,
+            short_code: None,
         }
     }
 }

@@ -71,7 +71,7 @@ use alloc::vec::Vec;
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
-pub use account::{AccountView, EscrowedSupply, SupplyView, find_account, supply};
+pub use account::{AccountView, SupplyView, find_account};
 pub use bluetooth::{AdapterView, BluetoothView, NearbyNodeView};
 pub use cause::{Cause, CauseCode};
 pub use change::applicants::{
@@ -90,7 +90,7 @@ pub use event::{EventLine, EventView, event};
 pub use game::{
     GameInvitationView, GameSummary, GameView, RankView, StandingsView, find_game, list_games,
 };
-pub use hosting::{HostedSummary, HostedTable, HostingView};
+pub use hosting::HostingView;
 pub use life::{LifeState, LifeView, ReasonView};
 pub use odds::{OddsView, Share};
 pub use outcome::{Outcome, Outcomes};
@@ -108,7 +108,7 @@ pub use status::{
 };
 pub use table::{BetView, SeatView, TableSummary, TableView, find_table, table_not_found, tables};
 pub use transaction::{TransactionState, TransactionView};
-pub use trust::{TrustView, TrustedVerdict};
+pub use trust::TrustView;
 #[doc(hidden)]
 pub use verdict::decode_receipt;
 pub use verdict::{FailedView, VerdictView, check};

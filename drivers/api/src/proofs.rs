@@ -23,8 +23,8 @@ pub use self::games::{game, games, standings};
 pub use self::lobby::{TablePage, table_page};
 use crate::seat::{Sight, last_round, next, rolled_by};
 use crate::{
-    AccountView, CauseCode, Code, HeaderView, HostedSummary, RequestError, RolledView,
-    TableSummary, TableView, parse_peer, table_not_found,
+    AccountView, CauseCode, Code, HeaderView, RequestError, RolledView, TableSummary, TableView,
+    parse_peer, table_not_found,
 };
 
 /// The number of most recent table ids that are searched for open tables.
@@ -94,18 +94,6 @@ pub async fn tables<F>(
 where
     F: Future<Output = Result<Proven, RequestError>>,
 {
-    let tables = hosted_tables(prove, insecure_dealer).await?;
-    Ok(tables.into_iter().map(|table| table.summary).collect())
-}
-
-/// Like [`tables`], with each table's state under rules 3.
-pub async fn hosted_tables<F>(
-    prove: impl Fn(Query) -> F,
-    insecure_dealer: bool,
-) -> Result<Vec<HostedSummary>, RequestError>
-where
-    F: Future<Output = Result<Proven, RequestError>>,
-{
     let Some(StateEntry::Meta(meta)) = entry(prove(Query::Entry(StateKey::Meta))).await?.1 else {
         return Err(unexpected_proof());
     };
@@ -117,7 +105,7 @@ where
         let responses: Vec<_> = (first..next).rev().map(request).collect();
         for (id, response) in responses {
             if let Some(StateEntry::Table(entry)) = entry(response).await?.1 {
-                tables.push(HostedSummary::of(id, &entry, insecure_dealer));
+                tables.push(TableSummary::of(id, &entry, insecure_dealer));
             }
         }
         next = first;

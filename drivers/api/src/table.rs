@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
-use crate::{CauseCode, Code, RequestError};
+use crate::{CauseCode, Code, HostingView, RequestError};
 
 /// `GET /v1/tables`: lists the open tables.
 pub fn tables(state: &State) -> Vec<TableSummary> {
@@ -33,9 +33,10 @@ pub fn table_not_found(id: TableId) -> RequestError {
     )
 }
 
-/// A summary of an open table.
+/// A summary of an open table, with its state under rules 3.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+// Generated clients know the schema by this name.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "HostedSummary"))]
 pub struct TableSummary {
     /// The table id.
     pub id: u32,
@@ -53,11 +54,21 @@ pub struct TableSummary {
     pub point: Option<u8>,
     /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
+    /// Whether the owner has paused bets and rolls.
+    #[serde(default)]
+    pub paused: bool,
+    /// Whether the table starts closing at the next seven-out.
+    #[serde(default)]
+    pub last_hand: bool,
+    /// Whether the table closes as soon as its remaining bets are decided.
+    #[serde(default)]
+    pub closing: bool,
 }
 
-/// A table with its rules, seats and bets.
+/// A table with its state under rules 3.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+// Generated clients know the schema by this name.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "HostedTable"))]
 pub struct TableView {
     /// The table id.
     pub id: u32,
@@ -92,6 +103,9 @@ pub struct TableView {
     pub history: Vec<[u8; 2]>,
     /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
+    /// Absent under rules 1 and 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hosting: Option<HostingView>,
 }
 
 /// An occupied seat.
@@ -132,6 +146,9 @@ impl TableSummary {
             round: table.round().0,
             point: table.point().map(Number::total),
             insecure_dealer,
+            paused: table.is_paused(),
+            last_hand: table.is_last_hand(),
+            closing: table.is_closing(),
         }
     }
 }
@@ -172,6 +189,7 @@ impl TableView {
             bets: bets.collect(),
             history: table.history().map(pips).collect(),
             insecure_dealer,
+            hosting: HostingView::of(table),
         }
     }
 }

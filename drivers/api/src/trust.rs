@@ -2,16 +2,14 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use bitcraps_protocol::beacon::threshold;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::receipt::Receipt;
-use bitcraps_protocol::receipt::{Asked, Trust};
 use serde::{Deserialize, Serialize};
 
-use crate::{ReceiptView, StatusView, VerdictView, check, decode_receipt, explain};
+use crate::{ReceiptView, StatusView};
 
 /// The parties that the players of a network must trust.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,20 +22,6 @@ pub struct TrustView {
     pub availability: String,
     /// The smallest number of parties that together could know the dice in advance.
     pub parties: u16,
-}
-
-/// The result of verifying a receipt, with the trust assumption of its roll.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct TrustedVerdict {
-    /// The result.
-    #[serde(flatten)]
-    pub verdict: VerdictView,
-    /// The trust assumptions at the time of the roll, if the receipt is valid.
-    pub trust: Option<TrustView>,
-    /// The steps that passed, in plain words. Only [`explain`](Self::explain) sets them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub explanations: Vec<String>,
 }
 
 impl TrustView {
@@ -84,25 +68,6 @@ impl TrustView {
             trust.parties = 1;
         }
         Some(trust)
-    }
-}
-
-impl TrustedVerdict {
-    /// Adds the trust assumptions to a verdict; see [`TrustView::of_receipt`].
-    pub fn new(verdict: VerdictView, genesis: Option<&Genesis>) -> Self {
-        let trust = verdict.shows.as_ref().and_then(|view| TrustView::of_receipt(view, genesis));
-        Self { verdict, trust, explanations: Vec::new() }
-    }
-
-    /// Verifies a receipt in binary or JSON form, and explains each step that it passes.
-    pub fn explain(receipt: &[u8], genesis: &Genesis) -> Self {
-        let trust = Trust::Genesis(genesis);
-        let mut result = Self::new(check(receipt, trust, &Asked::default()), Some(genesis));
-        if let Some(receipt) = decode_receipt(receipt) {
-            let steps = result.verdict.passed.iter();
-            result.explanations = steps.map(|it| explain::step(it.step, &receipt, trust)).collect();
-        }
-        result
     }
 }
 

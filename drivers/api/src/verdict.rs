@@ -6,12 +6,13 @@ mod file;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::receipt::{Asked, Passed, Receipt, Trust, Verdict, VerifyReceiptError};
 use serde::Serialize;
 
 #[cfg(feature = "std")]
 use self::file::{cause, json};
-use crate::ReceiptView;
+use crate::{ReceiptView, TrustView, explain};
 
 const INCOMPLETE: &str = "the receipt is incomplete. Copy it again, or have it sent as a file";
 
@@ -26,6 +27,11 @@ pub struct VerdictView {
     pub failed: Option<FailedView>,
     /// The verified contents of the receipt.
     pub shows: Option<ReceiptView>,
+    /// The trust assumptions at the time of the roll, if the receipt is valid.
+    pub trust: Option<TrustView>,
+    /// The steps that passed, in plain words. Only [`explain`](Self::explain) sets them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub explanations: Vec<String>,
 }
 
 /// A failed verification step.
@@ -37,6 +43,19 @@ pub struct FailedView {
     pub why: String,
 }
 
+impl VerdictView {
+    /// Verifies a receipt in binary or JSON form, and explains each step that it passes.
+    pub fn explain(receipt: &[u8], genesis: &Genesis) -> Self {
+        let trust = Trust::Genesis(genesis);
+        let mut verdict = check(receipt, trust, &Asked::default());
+        if let Some(receipt) = decode_receipt(receipt) {
+            let explain = |passed: &Passed| explain::step(passed.step, &receipt, trust);
+            verdict.explanations = verdict.passed.iter().map(explain).collect();
+        }
+        verdict
+    }
+}
+
 /// Verifies a receipt in binary or JSON form.
 pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
     let failed = |step: &str, why: String, passed| VerdictView {
@@ -44,6 +63,8 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
         passed,
         failed: Some(FailedView { step: step.into(), why }),
         shows: None,
+        trust: None,
+        explanations: Vec::new(),
     };
     let (stated, receipt) = match parse(bytes) {
         Ok(parsed) => parsed,
@@ -57,7 +78,15 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
             if let Some(stated) = stated.filter(|stated| *stated != shows) {
                 return failed("words", mismatch(&stated), passed);
             }
-            VerdictView { holds: true, passed, failed: None, shows: Some(shows) }
+            let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
+            VerdictView {
+                holds: true,
+                passed,
+                failed: None,
+                trust: TrustView::of_receipt(&shows, genesis),
+                shows: Some(shows),
+                explanations: Vec::new(),
+            }
         }
     }
 }

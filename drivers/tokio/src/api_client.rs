@@ -12,20 +12,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
+use bitcraps_api::group::{GroupInvitationView, GroupRenewal};
 use bitcraps_api::names::Labels;
 use bitcraps_api::{
     AccountView, ChangeRequest, ChangesView, ChatRequest, ChatView, Code, ConditionView,
-    DiagnosticView, Effect, GameSummary, GameView, HeaderView, HostedSummary, HostedTable,
-    InvitationRequest, LinesView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
-    ReceiptView, RequestError, RotationRequest, RotationView, SnapshotView, StatusView, SupplyView,
-    TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
+    DiagnosticView, Effect, GameSummary, GameView, HeaderView, InvitationRequest, LinesView,
+    OddsView, OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RequestError,
+    RotationRequest, RotationView, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
+    TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, ApiResponse, BlocksView, GroupRenewal, HealthView, HistoryCursor,
-    HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey,
-    InvitationView, InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest,
-    LABEL_KEYS, NIGHT_PATH, NewKeyRequest, NewKeyView, NightRequest, NightSettings, SOCKET_NAME,
+    ActivityView, ApiResponse, BlocksView, HealthView, HistoryCursor, HistoryPageView,
+    HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey, InvitationView,
+    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LABEL_KEYS, NIGHT_PATH, NewKeyRequest,
+    NewKeyView, NightRequest, NightSettings, SOCKET_NAME,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
@@ -164,16 +164,6 @@ impl Client {
         self.get(&format!("/v1/tables/{table}")).await
     }
 
-    /// Like [`tables`](Self::tables), with each table's state under rules 3.
-    pub async fn hosted_tables(&self) -> Result<Vec<HostedSummary>, ClientError> {
-        self.get("/v1/tables").await
-    }
-
-    /// Like [`table`](Self::table), with the table's state under rules 3.
-    pub async fn hosted_table(&self, table: u32) -> Result<HostedTable, ClientError> {
-        self.get(&format!("/v1/tables/{table}")).await
-    }
-
     /// Returns one page of the events at hosted tables and in games, after the block at `after`.
     pub async fn activity(&self, after: u64) -> Result<ActivityView, ClientError> {
         self.get(&format!("/v1/activity?after={after}")).await
@@ -249,7 +239,7 @@ impl Client {
     }
 
     /// Returns the recent chat messages of `table`, or else of `peer` (an address or key).
-    pub async fn lines_of(
+    pub async fn chat_lines(
         &self,
         table: Option<u32>,
         peer: Option<&str>,
@@ -291,15 +281,8 @@ impl Client {
         self.post("/v1/invitations", request).await
     }
 
-    /// Creates or renews the group invitation to the node's game, and waits until it is final.
-    pub async fn invite_group(
-        &self,
-        request: &GroupInvitationRequest,
-    ) -> Result<GroupInvitationView, ClientError> {
-        self.post("/v1/group-invitations", request).await
-    }
-
-    /// Like [`invite_group`](Self::invite_group), but keeps the terms that `renewal` does not name.
+    /// Creates or renews the group invitation to the node's game, and waits until it is final. It
+    /// keeps the terms that `renewal` does not name.
     pub async fn renew_group(
         &self,
         renewal: &GroupRenewal,
@@ -309,7 +292,7 @@ impl Client {
 
     /// Returns the current group invitation with its short code. If the node's game has never had
     /// one, this creates it with the default terms.
-    pub async fn current_invitation(&self) -> Result<InvitationWithCode, ClientError> {
+    pub async fn current_invitation(&self) -> Result<GroupInvitationView, ClientError> {
         let mut request = GroupRenewal::default();
         request.keep_current = true;
         self.post("/v1/group-invitations", &request).await

@@ -148,16 +148,12 @@ pub extern "C" fn peer(link: f64) -> u32 {
     instance.answer(peer.map(|peer| json!(peer.map(|it| bitcraps_api::hex(&it.0)))))
 }
 
-/// Starts the [`PageRequest`](crate::PageRequest) or the request for a night in the input buffer,
-/// with `number` as its id.
+/// Starts the [`PageRequest`](crate::PageRequest) in the input buffer, with `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    let asked = instance.page().and_then(|page| match read(&input) {
-        Ok(night) => page.ask_night(time(now), number, night),
-        Err(_) => page.request(time(now), number, read(&input)?),
-    });
+    let asked = instance.page().and_then(|page| page.request(time(now), number, read(&input)?));
     instance.answer(asked)
 }
 

@@ -23,7 +23,6 @@ mod bridge;
 mod condition;
 mod group;
 mod joining;
-#[cfg(any(test, target_arch = "wasm32"))]
 mod night;
 mod page;
 mod preview;

@@ -10,19 +10,10 @@ use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::REMATCH;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use crate::bridge::Bridge;
-
-/// The request for a night. It cannot be a [`PageRequest`](crate::PageRequest), which is
-/// exhaustive.
-#[derive(Deserialize)]
-#[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
-pub(crate) enum NightRequest {
-    Night { host: String },
-    Rematch { host: String },
-}
 
 #[derive(Serialize)]
 struct Night {
@@ -52,30 +43,24 @@ struct Row {
     net: i128,
 }
 
-impl NightRequest {
-    /// Responds with `null` if the host has no game. A followed game needs no network traffic.
-    pub(crate) async fn answer(self, bridge: Bridge) -> Result<Value, RequestError> {
-        let host = match self {
-            Self::Night { host } => host,
-            Self::Rematch { host } => {
-                let room = Room::Peer(bitcraps_api::parse_peer(&host)?);
-                let words = Words::new(REMATCH).expect("it is one word");
-                return bridge
-                    .submit(Command::Say { room, words }, None)
-                    .await
-                    .map(|_| Value::Null);
-            }
-        };
-        let night = Night::fetch(&bridge, bitcraps_api::parse_peer(&host)?).await?;
-        // `Value` has no integers beyond 64 bits, which net winnings may reach.
-        serde_json::to_value(night).map_err(|_| {
-            RequestError::new(
-                Code::Failed,
-                CauseCode::INTERNAL_ERROR,
-                "the winnings are too large to show",
-            )
-        })
-    }
+/// Asks `host` for a rematch.
+pub(crate) async fn ask_for_rematch(bridge: &Bridge, host: PeerId) -> Result<Value, RequestError> {
+    let words = Words::new(REMATCH).expect("it is one word");
+    bridge.submit(Command::Say { room: Room::Peer(host), words }, None).await?;
+    Ok(Value::Null)
+}
+
+/// Responds with `null` if `host` has no game. A followed game needs no network traffic.
+pub(crate) async fn latest(bridge: &Bridge, host: PeerId) -> Result<Value, RequestError> {
+    let night = Night::fetch(bridge, host).await?;
+    // `Value` has no integers beyond 64 bits, which net winnings may reach.
+    serde_json::to_value(night).map_err(|_| {
+        RequestError::new(
+            Code::Failed,
+            CauseCode::INTERNAL_ERROR,
+            "the winnings are too large to show",
+        )
+    })
 }
 
 impl Night {

@@ -15,7 +15,7 @@ use core::time::Duration;
 
 use bitcraps_api::gateway::PAGE_TRANSPORT;
 use bitcraps_api::ticket::Ticket;
-use bitcraps_api::{CauseCode, Code, EventView, RequestError, TrustedVerdict, hex, phrase};
+use bitcraps_api::{CauseCode, Code, EventView, RequestError, VerdictView, hex, phrase};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::{
@@ -209,26 +209,6 @@ impl Page {
             group: self.group.clone(),
             genesis: self.genesis.clone(),
         };
-        self.start_request(number, Box::pin(context.answer(request)))
-    }
-
-    /// Like [`request`](Self::request), for a game's night.
-    #[cfg(any(test, target_arch = "wasm32"))]
-    pub(crate) fn ask_night(
-        &mut self,
-        now: Time,
-        number: u32,
-        request: crate::night::NightRequest,
-    ) -> Result<(), RequestError> {
-        self.now = now;
-        self.start_request(number, Box::pin(request.answer(self.bridge.clone())))
-    }
-
-    fn start_request(
-        &mut self,
-        number: u32,
-        task: Task<Result<Value, RequestError>>,
-    ) -> Result<(), RequestError> {
         if self.tasks.len() >= MAX_PENDING_REQUESTS {
             return Err(RequestError::new(
                 Code::Busy,
@@ -236,7 +216,7 @@ impl Page {
                 "too many pending requests",
             ));
         }
-        self.tasks.push((number, task));
+        self.tasks.push((number, Box::pin(context.answer(request))));
         self.run_until_idle();
         Ok(())
     }
@@ -329,7 +309,7 @@ impl Page {
     }
 
     /// Verifies a receipt file against the network's genesis.
-    pub fn verify(&self, receipt: &[u8]) -> Result<TrustedVerdict, RequestError> {
+    pub fn verify(&self, receipt: &[u8]) -> Result<VerdictView, RequestError> {
         let genesis = self.genesis.get();
         let genesis = genesis.ok_or_else(|| {
             RequestError::new(
@@ -338,7 +318,7 @@ impl Page {
                 "the network's genesis has not arrived yet; try again",
             )
         })?;
-        Ok(TrustedVerdict::explain(receipt, genesis))
+        Ok(VerdictView::explain(receipt, genesis))
     }
 
     /// Returns the recovery phrase of the page's key.

@@ -10,7 +10,7 @@ use core::time::Duration;
 use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{
     CauseCode, ChatRequest, Code, OddsView, OperationRequest, Outcome, PlayedView, RequestError,
-    TransactionView, TrustedVerdict, proofs,
+    TableView, TransactionView, VerdictView, proofs,
 };
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
@@ -24,7 +24,7 @@ use serde_json::Value;
 use crate::bridge::Bridge;
 use crate::group::{self, GroupClaim};
 use crate::scene::{self, Roll, Scene, Signers};
-use crate::voucher;
+use crate::{night, voucher};
 
 /// The number of retries for a receipt that is not available yet, and the delay between them.
 const RECEIPT_RETRIES: u32 = 20;
@@ -130,11 +130,21 @@ pub enum PageRequest {
         /// The binary receipt, hex-encoded.
         receipt: String,
     },
+    /// The latest night of a game, even if its table has closed.
+    Night {
+        /// The host's address or key.
+        host: String,
+    },
+    /// Asks a game's host for a rematch.
+    Rematch {
+        /// The host's address or key.
+        host: String,
+    },
 }
 
 #[derive(Serialize)]
 struct CheckedReceipt {
-    verdict: TrustedVerdict,
+    verdict: VerdictView,
     /// The binary receipt, hex-encoded.
     receipt: String,
 }
@@ -172,6 +182,8 @@ impl PageRequest {
             | Self::Name { .. }
             | Self::Receipt { .. }
             | Self::Membership { .. }
+            | Self::Night { .. }
+            | Self::Rematch { .. }
             | Self::Offer
             | Self::IsLinkOpen { .. }
             | Self::Claim => Ok(()),
@@ -190,8 +202,14 @@ impl RequestContext {
         let prove = |query| bridge.prove(query);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
         match request {
-            PageRequest::Tables => json(&proofs::hosted_tables(prove, dealt).await?),
-            PageRequest::Table { id } => json(&proofs::table(prove, TableId(id), dealt).await?),
+            PageRequest::Tables => json(&proofs::tables(prove, dealt).await?),
+            PageRequest::Table { id } => {
+                // The page reads `hosting` from the scene.
+                json(&TableView {
+                    hosting: None,
+                    ..proofs::table(prove, TableId(id), dealt).await?
+                })
+            }
             PageRequest::Seat { id } => {
                 let (sight, last) = proofs::seat(prove, TableId(id), own, dealt).await?;
                 json(&sight.with_clock(self.bridge.unix_ms()).view(last))
@@ -216,6 +234,12 @@ impl RequestContext {
             }
             PageRequest::Lobby { before } => json(&proofs::table_page(prove, before, dealt).await?),
             PageRequest::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
+            PageRequest::Night { host } => {
+                night::latest(bridge, bitcraps_api::parse_peer(&host)?).await
+            }
+            PageRequest::Rematch { host } => {
+                night::ask_for_rematch(bridge, bitcraps_api::parse_peer(&host)?).await
+            }
             PageRequest::Validators => {
                 let genesis = self.genesis.get().ok_or_else(RequestError::halted)?;
                 json(&scene::validators(bridge, genesis).await?)
@@ -237,7 +261,7 @@ impl RequestContext {
             PageRequest::Receipt { table, round } => {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.0.encode();
                 let genesis = self.genesis.get().ok_or_else(RequestError::halted)?;
-                let verdict = TrustedVerdict::explain(&bytes, genesis);
+                let verdict = VerdictView::explain(&bytes, genesis);
                 json(&CheckedReceipt { verdict, receipt: bitcraps_api::hex(&bytes) })
             }
             PageRequest::Submit { operation } => self.submit(operation).await,

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_api::seat::{Sight, last_round, next};
-use bitcraps_api::{HostedTable, PlayerView, RequestError, proofs, unhex};
+use bitcraps_api::{PlayerView, RequestError, TableView, proofs, unhex};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::{Bet, Dice, Phase, Player, RollResult, Round, Table};
@@ -22,7 +22,7 @@ use crate::preview::preview;
 #[derive(Serialize)]
 pub(crate) struct Scene {
     seat: PlayerView,
-    table: HostedTable,
+    table: TableView,
     /// The players whom the shooter must wait for, under any rules.
     awaited: Vec<String>,
     /// See [`is_stuck`].
@@ -82,7 +82,7 @@ impl Scene {
             None => None,
         };
         let roll = receipt.map(|(receipt, proven)| Roll::of(&receipt, &proven, player));
-        let table = HostedTable::of(id, &entry, insecure_dealer);
+        let table = TableView::of(id, &entry, insecure_dealer);
         let awaited = entry.table.waiting_for().map(key).collect();
         let stuck = is_stuck(&header, &entry.table);
         let preview = preview(&entry.table, Player(player.0));

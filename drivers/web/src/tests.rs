@@ -242,9 +242,9 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     assert_eq!(checked["verdict"]["holds"], true, "{checked}");
     assert_eq!(&checked["verdict"]["shows"]["dice"], dice);
     let mut receipt = bitcraps_api::unhex(checked["receipt"].as_str().unwrap()).unwrap();
-    assert!(fixture.page.verify(&receipt).unwrap().verdict.holds);
+    assert!(fixture.page.verify(&receipt).unwrap().holds);
     *receipt.last_mut().unwrap() ^= 1;
-    assert!(!fixture.page.verify(&receipt).unwrap().verdict.holds);
+    assert!(!fixture.page.verify(&receipt).unwrap().holds);
 
     fixture.ask(json!({"ask": "say", "table": 1, "text": "nice <b>roll</b>"})).unwrap();
     assert_eq!(fixture.page.lines(TableId(1))[0]["text"], "nice <b>roll</b>");

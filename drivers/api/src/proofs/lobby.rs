@@ -9,14 +9,14 @@ use bitcraps_protocol::light::{Proven, Query};
 use serde::Serialize;
 
 use super::{TABLE_BATCH, entry, unexpected_proof};
-use crate::{HostedSummary, RequestError};
+use crate::{RequestError, TableSummary};
 
 /// The open tables in one range of ids.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct TablePage {
     /// The tables, newest first. It is empty if all tables of the range have closed.
-    pub tables: Vec<HostedSummary>,
+    pub tables: Vec<TableSummary>,
     /// The number of open tables in the network.
     pub open: u32,
     /// The value of `before` for the next page; `None` if no older table can be open.
@@ -46,7 +46,7 @@ where
     let responses: Vec<_> = (first..end).rev().map(request).collect();
     for (id, response) in responses {
         if let Some(StateEntry::Table(entry)) = entry(response).await?.1 {
-            tables.push(HostedSummary::of(id, &entry, insecure_dealer));
+            tables.push(TableSummary::of(id, &entry, insecure_dealer));
         }
     }
     let next = (first > 1 && tables.len() < open as usize).then_some(first);

@@ -290,7 +290,7 @@ impl After {
     }
 }
 
-impl std::str::FromStr for After {
+impl FromStr for After {
     type Err = RequestError;
 
     fn from_str(text: &str) -> Result<Self, RequestError> {

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bitcraps_api::group::GroupInvitationRequest;
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::{CauseCode, Code, GameInvitationView, RequestError, user_file};
 use bitcraps_protocol::chain::game::InvitationTerms;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
@@ -18,35 +18,10 @@ use crate::sys::clock::unix_ms;
 /// The file's name. It has the line [`HEADER`], and then the terms as JSON.
 const FILE: &str = "group-terms";
 const HEADER: &str = "bitcraps group terms 1";
-
-/// A request to create or renew the invitation to this node's game. Unlike in a
-/// [`GroupInvitationRequest`], each term is optional, and `None` keeps the current one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct GroupRenewal {
-    /// The chips that each new member receives.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub buy_in: Option<u64>,
-    /// The maximum number of new members, from 1 to 128.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(alias = "max_members")]
-    pub places: Option<u16>,
-    /// The time for which the link admits new members, in seconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expires_in_seconds: Option<u64>,
-    /// Whether the host must admit each player.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub needs_approval: Option<bool>,
-    /// See [`GroupInvitationRequest::new_link`].
-    pub new_link: bool,
-    /// See [`GroupInvitationRequest::keep_current`].
-    pub keep_current: bool,
-    /// See [`GroupInvitationRequest::table`].
-    pub table: Option<u32>,
-    /// Whether the request had `"buy_in": null`, which asks for the game's buy-in.
-    #[serde(skip)]
-    pub(super) wants_usual_buy_in: bool,
-}
+/// The number of places of a first invitation.
+const DEFAULT_PLACES: u16 = 8;
+/// The lifetime of a first invitation.
+const DEFAULT_SECONDS: u64 = 12 * 60 * 60;
 
 /// The terms of a group invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,37 +47,13 @@ pub(super) struct Renewals {
 /// The permission to renew, released on drop.
 pub(super) struct RenewalGuard<'a>(&'a AtomicBool);
 
-/// Whether a lifetime is a multiple of five minutes in milliseconds. In seconds, such a number is a
-/// whole number of days only every 125 days.
-pub(super) const fn looks_like_ms(seconds: u64) -> bool {
-    seconds > 0 && seconds.is_multiple_of(300_000)
-}
-
-impl GroupRenewal {
-    /// Sets a lifetime that is known to be in seconds. One that the API would refuse, because it
-    /// looks like milliseconds, is shortened by a second.
-    pub fn set_lifetime(&mut self, seconds: Option<u64>) {
-        self.expires_in_seconds =
-            seconds.map(|seconds| seconds - u64::from(looks_like_ms(seconds)));
-    }
-
-    /// Parses the body of a request.
-    pub(super) fn parse(body: &[u8]) -> Result<Self, RequestError> {
-        let bad = |cause: String| RequestError::invalid(cause);
-        let request: GroupInvitationRequest = user_file::json(body).map_err(bad)?;
-        let json: Value = user_file::json(body).map_err(bad)?;
-        let has = |key: &str| json.get(key).is_some();
-        Ok(Self {
-            buy_in: request.buy_in,
-            places: has("places").then_some(request.places),
-            expires_in_seconds: has("expires_in_seconds").then_some(request.expires_in_seconds),
-            needs_approval: has("needs_approval").then_some(request.needs_approval),
-            new_link: request.new_link,
-            keep_current: request.keep_current,
-            table: request.table,
-            wants_usual_buy_in: has("buy_in") && request.buy_in.is_none(),
-        })
-    }
+/// Parses the body of a request.
+pub(super) fn parse_renewal(body: &[u8]) -> Result<GroupRenewal, RequestError> {
+    let bad = |cause: String| RequestError::invalid(cause);
+    let mut renewal: GroupRenewal = user_file::json(body).map_err(bad)?;
+    let json: Value = user_file::json(body).map_err(bad)?;
+    renewal.wants_usual_buy_in = json.get("buy_in").is_some() && renewal.buy_in.is_none();
+    Ok(renewal)
 }
 
 impl GroupTerms {
@@ -111,9 +62,12 @@ impl GroupTerms {
     ///
     /// Approval is needed if the chain or the file says so, or if the file cannot be read.
     pub fn current(data_dir: &DataDir, on_chain: Option<Self>, buy_in: u64) -> Self {
-        let GroupInvitationRequest { places, expires_in_seconds, needs_approval, .. } =
-            GroupInvitationRequest::default();
-        let known = on_chain.unwrap_or(Self { buy_in, places, expires_in_seconds, needs_approval });
+        let known = on_chain.unwrap_or(Self {
+            buy_in,
+            places: DEFAULT_PLACES,
+            expires_in_seconds: DEFAULT_SECONDS,
+            needs_approval: false,
+        });
         let stored = match data_dir.read(FILE) {
             Ok(None) => return known,
             Ok(Some(text)) => Self::decode(&text),
@@ -156,8 +110,7 @@ impl GroupTerms {
     /// the remaining time if that is longer.
     fn on_chain(buy_in: u64, places: u16, expires_ms: u64, needs_approval: bool) -> Self {
         let remaining = expires_ms.saturating_sub(unix_ms()) / 1000;
-        let expires_in_seconds =
-            remaining.max(GroupInvitationRequest::default().expires_in_seconds);
+        let expires_in_seconds = remaining.max(DEFAULT_SECONDS);
         Self { buy_in, places, expires_in_seconds, needs_approval }
     }
 }
@@ -229,14 +182,16 @@ mod tests {
     #[test]
     fn omitted_keys_keep_their_terms_and_explicit_defaults_apply() {
         let renewed = |body: &[u8]| {
-            let renewal = GroupRenewal::parse(body).unwrap();
+            let renewal = parse_renewal(body).unwrap();
             (STORED.renewed(&renewal), renewal.wants_usual_buy_in)
         };
         assert_eq!(renewed(b"{}"), (STORED, false));
         assert_eq!(renewed(br#"{"places":2}"#), (GroupTerms { places: 2, ..STORED }, false));
-        let released = serde_json::to_vec(&GroupInvitationRequest::default()).unwrap();
-        assert_eq!(renewed(&released), (GroupTerms { buy_in: 500, places: 8, ..OPEN }, true));
-        assert!(GroupRenewal::parse(br#"{"need_approval":true}"#).is_err());
+        let defaults =
+            br#"{"buy_in":null,"places":8,"expires_in_seconds":43200,"needs_approval":false}"#;
+        assert_eq!(renewed(defaults), (GroupTerms { buy_in: 500, places: 8, ..OPEN }, true));
+        assert!(parse_renewal(br#"{"need_approval":true}"#).is_err());
+        assert!(parse_renewal(br#"{"needs_approval":null}"#).is_err());
     }
 
     #[test]

@@ -2,8 +2,8 @@
 //! transactions.
 
 use bitcraps_api::{
-    AccountView, CauseCode, ChatView, Code, HeaderView, HostedSummary, HostedTable,
-    OperationRequest, PlayerView, ReceiptView, RequestError, RolledView, proofs,
+    AccountView, CauseCode, ChatView, Code, HeaderView, OperationRequest, PlayerView, ReceiptView,
+    RequestError, RolledView, TableSummary, TableView, proofs,
 };
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TableId;
@@ -39,9 +39,9 @@ pub(crate) async fn latest_account(
 }
 
 /// Fetches the open tables, with a proof for each.
-pub(super) async fn tables(reader: &Reader<'_>) -> Result<Vec<HostedSummary>, RequestError> {
+pub(super) async fn tables(reader: &Reader<'_>) -> Result<Vec<TableSummary>, RequestError> {
     let insecure_dealer = reader.handle.status().insecure_dealer;
-    proofs::hosted_tables(|query| reader.prove(query), insecure_dealer).await
+    proofs::tables(|query| reader.prove(query), insecure_dealer).await
 }
 
 /// Fetches this player's result of a settled roll, if a neighbour can prove it.
@@ -76,10 +76,10 @@ pub(super) async fn say(
 }
 
 /// Fetches a proved table with its seats and bets.
-pub(super) async fn table(reader: &Reader<'_>, id: TableId) -> Result<HostedTable, RequestError> {
+pub(super) async fn table(reader: &Reader<'_>, id: TableId) -> Result<TableView, RequestError> {
     let insecure_dealer = reader.handle.status().insecure_dealer;
     let (_, entry) = proofs::table_entry(|query| reader.prove(query), id).await?;
-    Ok(HostedTable::of(id, &entry, insecure_dealer))
+    Ok(TableView::of(id, &entry, insecure_dealer))
 }
 
 /// Fetches a player's view of a table, with the last roll's result if a neighbour can prove it.

@@ -68,7 +68,7 @@ pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks_frame, fill_blocks};
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
-pub use group_terms::{GroupRenewal, GroupTerms};
+pub use group_terms::GroupTerms;
 pub use guest::Guest;
 pub use hands::{BANKROLL, Hands};
 pub use head::{Head, Header, unexpected_body};
@@ -94,7 +94,6 @@ pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use service::{SOCKET_NAME, Service};
 #[doc(hidden)]
 pub use short_code::radio::{RadioCode, RadioCodeError};
-pub use short_code::{InvitationWithCode, ShortCodeView};
 pub use stream::EventStream;
 pub use table_name::table_named;
 #[doc(hidden)]

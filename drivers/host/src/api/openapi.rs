@@ -20,7 +20,7 @@ use bitcraps_api::{
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
@@ -130,7 +130,7 @@ fn describe_chain(api: &mut Description) {
         .account("path", "account", "The account.")
         .returns::<AccountView>(200, "The account, with a balance of 0 if it does not exist.");
     api.get("/v1/supply", "getSupply", "Get the distribution of the chip supply")
-        .returns::<bitcraps_api::EscrowedSupply>(200, "The supply after the latest finalized block.");
+        .returns::<bitcraps_api::SupplyView>(200, "The supply after the latest finalized block.");
     let keys =
         format!("Up to {} public keys or addresses, separated by commas.", super::LABEL_KEYS);
     api.get("/v1/labels", "getLabels", "Get the labels of accounts")
@@ -181,10 +181,10 @@ fn describe_chain(api: &mut Description) {
 
 fn describe_tables(api: &mut Description) {
     api.get("/v1/tables", "listTables", "List the open tables")
-        .returns::<Vec<bitcraps_api::HostedSummary>>(200, "The open tables.");
+        .returns::<Vec<bitcraps_api::TableSummary>>(200, "The open tables.");
     api.get("/v1/tables/{table}", "getTable", "Get a table")
         .table()
-        .returns::<bitcraps_api::HostedTable>(200, "The table.");
+        .returns::<bitcraps_api::TableView>(200, "The table.");
     api.get("/v1/tables/{table}/odds", "getOdds", "Get the limits and odds of a table's bets")
         .table()
         .returns::<Vec<OddsView>>(200, "One entry per bet that the table offers.");
@@ -285,8 +285,8 @@ fn describe_membership(api: &mut Description) {
         "Create or renew the link to this node's game; omitted terms keep their current values",
     )
     .idempotent()
-    .body::<bitcraps_api::group::GroupInvitationRequest>()
-    .returns::<super::InvitationWithCode>(200, "The invitation, once it is final.");
+    .body::<bitcraps_api::group::GroupRenewal>()
+    .returns::<bitcraps_api::group::GroupInvitationView>(200, "The invitation, once it is final.");
     let keys = json!({ "anyOf": [api.schema::<NewKeyView>(), api.schema::<RotationView>()] });
     api.post("/v1/rotations", "rotateKey", "Propose or approve a new key for a private network")
         .body::<rotation::Request>()
@@ -326,7 +326,6 @@ impl Description {
             schemas.insert(name, schema);
         }
         house::add_rules(&mut schemas);
-        describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
         // The event stream appends these keys.
         let finalized = &mut schemas["FinalizedEvent"]["allOf"][1]["properties"];
@@ -487,20 +486,6 @@ fn allow_new_fields(schema: &mut Schema) {
         schema.remove("additionalProperties");
     }
     schema.remove("default");
-}
-
-/// Replaces the defaults of a group invitation's terms, which apply only to the first invitation.
-fn describe_kept_terms(schemas: &mut Map<String, Value>) {
-    for term in ["places", "expires_in_seconds", "needs_approval"] {
-        let schema = schemas["GroupInvitationRequest"]["properties"][term].as_object_mut().unwrap();
-        let default = schema.remove("default").unwrap();
-        let description = format!(
-            "{} If omitted, a renewal keeps the current value, and a first invitation has \
-             `{default}`.",
-            schema["description"].as_str().unwrap()
-        );
-        schema["description"] = description.into();
-    }
 }
 
 /// Adds the cursor that the event stream appends to a serialized snapshot.

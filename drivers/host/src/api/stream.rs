@@ -75,7 +75,38 @@ pub(super) struct Snapshot {
     pub(super) r#type: &'static str,
     pub(super) status: StatusView,
     /// The open tables, or `None` on a light node or a relay.
-    pub(super) tables: Option<Vec<TableSummary>>,
+    pub(super) tables: Option<Vec<SnapshotTable>>,
+}
+
+/// A summary of an open table.
+#[derive(Serialize)]
+// Generated clients know the schema by this name.
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "TableSummary"))]
+pub(super) struct SnapshotTable {
+    /// The table id.
+    id: u32,
+    /// The table's name.
+    name: String,
+    /// The public key of the account that owns the bank.
+    owner: String,
+    /// The chips in the bank.
+    bank: u64,
+    /// The number of seated players.
+    seats: u64,
+    /// The current round.
+    round: u64,
+    /// The point, if the puck is on.
+    point: Option<u8>,
+    /// Whether a single dealer generated the dice key and could therefore predict every roll.
+    insecure_dealer: bool,
+}
+
+impl From<TableSummary> for SnapshotTable {
+    fn from(table: TableSummary) -> Self {
+        let TableSummary { id, name, owner, bank, seats, round, point, insecure_dealer, .. } =
+            table;
+        Self { id, name, owner, bank, seats, round, point, insecure_dealer }
+    }
 }
 
 impl EventStream {

@@ -49,6 +49,9 @@ mod tests {
             round: 1,
             point: None,
             insecure_dealer: false,
+            paused: false,
+            last_hand: false,
+            closing: false,
         };
         let tables = [table(1, "Kitchen"), table(2, "bar"), table(3, "Bar")];
         assert_eq!(table_named(&tables, "kitchen"), Ok(1));

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use anyhow::bail;
-use bitcraps_api::{CauseCode, Code, HostedTable, RequestError, TableSummary};
+use bitcraps_api::{CauseCode, Code, RequestError, TableSummary, TableView};
 use bitcraps_host::api::table_named;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
@@ -186,7 +186,7 @@ async fn seated<'a>(
     let mut seated = Vec::new();
     for table in tables.iter().filter(|table| table.seats > 0) {
         let Some(view) = find(client, table.id).await? else { continue };
-        if view.table.seats.iter().any(|seat| seat.player == own && !seat.leaving) {
+        if view.seats.iter().any(|seat| seat.player == own && !seat.leaving) {
             seated.push(table);
         }
     }
@@ -198,8 +198,8 @@ fn no_such_table(message: String) -> ClientError {
 }
 
 /// Returns a table, or `None` if it is not open on this node.
-pub(crate) async fn find(client: &Client, table: u32) -> Result<Option<HostedTable>, ClientError> {
-    unless_closed(client.hosted_table(table).await)
+pub(crate) async fn find(client: &Client, table: u32) -> Result<Option<TableView>, ClientError> {
+    unless_closed(client.table(table).await)
 }
 
 /// Converts the error for a table that is not open to `None`.
@@ -227,6 +227,9 @@ mod tests {
             round: 1,
             point: None,
             insecure_dealer: false,
+            paused: false,
+            last_hand: false,
+            closing: false,
         });
         let words: Vec<String> = line.split('|').map(Into::into).collect();
         let Reading { table, call, is_ambiguous } =

@@ -30,7 +30,7 @@ fn files_with(directory: &Path, text: &str, found: &mut Vec<String>) {
 }
 
 async fn lines(member: &Member, table: Option<u32>, peer: Option<&str>) -> Vec<String> {
-    let lines = member.client.lines_of(table, peer).await.unwrap().lines;
+    let lines = member.client.chat_lines(table, peer).await.unwrap().lines;
     lines.into_iter().map(|LineView { text, .. }| text).collect()
 }
 

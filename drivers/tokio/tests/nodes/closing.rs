@@ -16,7 +16,7 @@ async fn table_closed_behind_a_point_accounts_for_every_chip() {
     let node = Node::start().await;
     let (client, home) = (&node.client, &node.data_dir);
     let table = node.open_table_with(Some(Box::new(Rules::default()))).await;
-    until("the table is hosted", async || client.hosted_table(table).await.unwrap().hosting).await;
+    until("the table is hosted", async || client.table(table).await.unwrap().hosting).await;
     node.execute(OperationRequest::Sit { table }).await;
     let bet = async |bet: &str, amount| {
         let round = client.table(table).await.unwrap().round;
@@ -31,7 +31,7 @@ async fn table_closed_behind_a_point_accounts_for_every_chip() {
     bet("odds:dont_pass", 30).await;
     bet("hard:8", 2).await;
 
-    let drawable = client.hosted_table(table).await.unwrap().hosting.unwrap().drawable;
+    let drawable = client.table(table).await.unwrap().hosting.unwrap().drawable;
     let refused = fails(home, &["table", "draw", "1", &(drawable + 1).to_string()]).await;
     assert!(refused.contains("the odds that players may still take"), "{refused}");
 

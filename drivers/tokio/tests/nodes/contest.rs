@@ -236,7 +236,7 @@ async fn host_turns_breaks_off_and_on_again() {
 
     anna.runs(&["chat", "1", BREAK]).await;
     until("the host has the request", async || {
-        host.client.lines_of(Some(1), None).await.ok()?.lines.pop().filter(|it| it.text == BREAK)
+        host.client.chat_lines(Some(1), None).await.ok()?.lines.pop().filter(|it| it.text == BREAK)
     })
     .await;
     assert!(roll(1, &[&anna]).await);

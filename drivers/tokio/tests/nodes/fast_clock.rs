@@ -76,14 +76,14 @@ async fn link(host: &Terminal) -> GameInvitationView {
 }
 
 async fn ticket(host: &Terminal) -> String {
-    host.client.current_invitation().await.unwrap().invitation.ticket
+    host.client.current_invitation().await.unwrap().ticket
 }
 
 /// Asserts that the link ends `hours` after a moment since `since_ms`, within a reading's error.
 async fn assert_ends(host: &Terminal, since_ms: u64, hours: u64) {
     let ends_ms = link(host).await.expires_ms;
     assert!((since_ms..unix_ms() + 3_000).contains(&(ends_ms - hours * HOUR_MS)), "{ends_ms}");
-    assert_eq!(host.client.current_invitation().await.unwrap().invitation.expires_ms, ends_ms);
+    assert_eq!(host.client.current_invitation().await.unwrap().expires_ms, ends_ms);
 }
 
 /// Waits until another node, which has only the chain, finds the link expired.

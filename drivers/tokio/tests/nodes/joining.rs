@@ -74,7 +74,7 @@ async fn guest_joins_with_a_genesis_file_and_both_offers_follow_the_link() {
     both_offer(&code, false).await;
     answer(&host.home, &["network", "rotate", "--yes"]).await;
     let rotated = until("the code changes with the key", async || {
-        let current = host.client.current_invitation().await.unwrap().invitation.ticket;
+        let current = host.client.current_invitation().await.unwrap().ticket;
         Some(RadioCode::of(&current.parse().unwrap())).filter(|current| *current != code)
     })
     .await;

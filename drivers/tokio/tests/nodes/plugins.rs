@@ -203,7 +203,7 @@ async fn plugin_is_limited_by_its_rights_and_budget() {
     let sit = OperationRequest::Sit { table };
     assert_eq!(code(reader.table(table).await), None);
     assert_eq!(code(reader.submit(sit.clone(), true).await), Some(Code::Forbidden));
-    assert_eq!(code(reader.lines_of(Some(table), None).await), Some(Code::Forbidden));
+    assert_eq!(code(reader.chat_lines(Some(table), None).await), Some(Code::Forbidden));
     for (plugin, demand, expected) in [
         (&reader, Consistency::at_least(1), None),
         (&reader, Consistency::FRESH, Some(Code::Forbidden)),

@@ -242,7 +242,7 @@ fn released_export_imports_and_its_link_completes_a_released_backup() {
     let link = |data_dir| {
         let current = Client::new(data_dir);
         let runtime = tokio::runtime::Runtime::new().unwrap();
-        runtime.block_on(current.current_invitation()).unwrap().invitation.ticket
+        runtime.block_on(current.current_invitation()).unwrap().ticket
     };
     let ticket = link(&imported);
     drop(node);

@@ -106,19 +106,19 @@ async fn code_yields_the_ticket_only_while_the_invitation_is_valid() {
     assert_eq!(show(ticket).await, Err("not_found".into()));
     let new = terminal.client.current_invitation().await.unwrap();
     let code = new.short_code.unwrap().code;
-    assert_eq!(redeem(web, 1, &code).await, Ok(new.invitation.ticket.clone().into()));
+    assert_eq!(redeem(web, 1, &code).await, Ok(new.ticket.clone().into()));
 
     // Neither an old code nor an old link leads to a new network key.
     terminal.runs(&["network", "rotate", "--yes"]).await;
     let rotated = until("the ticket has the new key", async || {
         let current = terminal.client.current_invitation().await.unwrap();
-        (current.invitation.ticket != new.invitation.ticket).then_some(current)
+        (current.ticket != new.ticket).then_some(current)
     })
     .await;
     assert_eq!(redeem(web, 1, &code).await, Err("forbidden".into()));
-    assert_eq!(show(&new.invitation.ticket.into()).await, Err("not_found".into()));
+    assert_eq!(show(&new.ticket.into()).await, Err("not_found".into()));
     let code = rotated.short_code.unwrap().code;
-    assert_eq!(redeem(web, 1, &code).await, Ok(rotated.invitation.ticket.into()));
+    assert_eq!(redeem(web, 1, &code).await, Ok(rotated.ticket.into()));
 
     terminal.runs(&["game", "revoke"]).await;
     assert_eq!(redeem(web, 1, &code).await, Err("not_found".into()));
@@ -195,10 +195,7 @@ async fn last_screenful_has_the_invitation_and_a_qr_code_that_scans_in_both_sche
         assert!(screen.contains(expected), "no {expected} in:\n{screen}");
     }
     let history = terminal.tmux(&["capture-pane", "-p", "-J", "-S", "-"]).await;
-    assert!(
-        history.contains(&current.invitation.ticket) && history.contains("#host="),
-        "{history}"
-    );
+    assert!(history.contains(&current.ticket) && history.contains("#host="), "{history}");
     assert!(!screen.contains("#host="), "{screen}");
 
     let coloured = terminal.tmux(&["capture-pane", "-p", "-e", "-N"]).await;
@@ -208,7 +205,7 @@ async fn last_screenful_has_the_invitation_and_a_qr_code_that_scans_in_both_sche
         let scan = Command::new("zbarimg").args(["--quiet", "--raw"]).arg(&path).output().await;
         let scanned = text(&scan.unwrap().stdout);
         assert_eq!(scanned.trim(), short.qr_link, "{scheme}:\n{coloured}");
-        assert_eq!(redeem(&web, 1, &scanned).await, Ok(current.invitation.ticket.clone().into()));
+        assert_eq!(redeem(&web, 1, &scanned).await, Ok(current.ticket.clone().into()));
     }
 }
 

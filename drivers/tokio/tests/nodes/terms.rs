@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bitcraps_api::group::GroupInvitationRequest;
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::{GameView, OperationRequest};
-use bitcraps_host::api::{GroupRenewal, GroupTerms, HostLinkRequest};
+use bitcraps_host::api::{GroupTerms, HostLinkRequest};
 use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_store::backup;
 use bitcraps_store::backup::Directory;
@@ -91,8 +91,7 @@ impl Hosting {
 
     /// Starts a player's node with the current link.
     async fn guest(&self, name: &'static str) -> Terminal {
-        let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
-        let ticket = self.terminal.client.invite_group(&request).await.unwrap().ticket;
+        let ticket = self.terminal.client.current_invitation().await.unwrap().ticket;
         Terminal::join(self.directory.path(), name, &ticket, &["--peers", &self.listen])
     }
 

@@ -126,10 +126,7 @@ fn network_key_of_a_ticket_is_stored_for_a_reload() {
 fn night_is_found_by_its_host_after_its_table_has_closed() {
     let night = |fixture: &mut PageFixture, host: PeerId| {
         let request = json!({"ask": "night", "host": host.to_string()});
-        fixture
-            .page
-            .ask_night(fixture.net.now, 0, serde_json::from_value(request).unwrap())
-            .unwrap();
+        fixture.page.request(fixture.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
         fixture.answer(0).unwrap()
     };
     let (mut fixture, host) = (PageFixture::hosted(), keypair(0).peer());

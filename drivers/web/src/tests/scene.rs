@@ -100,7 +100,7 @@ fn lobby_reaches_every_table_with_17_proofs_per_page() {
             panic!("every proof is ready");
         };
         assert!(proofs.take() <= 17);
-        found.extend(tables.iter().map(|table| table.summary.id));
+        found.extend(tables.iter().map(|table| table.id));
         before = next;
         if before.is_none() {
             break;

@@ -25,8 +25,8 @@ use super::size::fits_in_memory;
 
 #[doc(hidden)]
 pub use mistakes::suggest_flaw;
-pub use options::NetworkOptions;
 pub(crate) use options::KEYS;
+pub use options::NetworkOptions;
 pub use timeline::Timeline;
 
 /// The memory that the parser needs for a TOML token.

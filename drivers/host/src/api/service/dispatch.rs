@@ -3,9 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use bitcraps_api::seat::{self, Sight};
-use bitcraps_api::{
-    CauseCode, ChatView, Code, RequestError, SnapshotView, proofs, shown, table_not_found,
-};
+use bitcraps_api::{CauseCode, ChatView, Code, RequestError, SnapshotView, proofs, shown};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
@@ -15,12 +13,11 @@ use super::{Context, Reader, Service, Timeout, parse};
 use crate::api;
 use crate::api::answer::json;
 use crate::api::blocking::spawn_blocking;
+use crate::api::group_terms::parse_renewal;
 use crate::api::hand_file::{HandFile, check_has_existed};
 use crate::api::route::{OPENAPI, no_path};
 use crate::api::stream::Snapshot;
-use crate::api::{
-    Answer, ApiRequest, EventId, EventStream, Follow, GroupRenewal, Lines, ask, light,
-};
+use crate::api::{Answer, ApiRequest, EventId, EventStream, Follow, Lines, ask, light};
 
 impl Service {
     /// Handles a request that its caller may make. A read of the chain needs a current node.
@@ -89,7 +86,7 @@ impl Service {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
                 let (height, state) = reader.query(latest).await?;
                 Answer::of(
-                    &spawn_blocking(move || Ok(bitcraps_api::EscrowedSupply::at(height, &state)))
+                    &spawn_blocking(move || Ok(bitcraps_api::SupplyView::at(height, &state)))
                         .await?,
                 )
             }
@@ -99,10 +96,12 @@ impl Service {
             }
             ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
             ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
-            ApiRequest::Tables => Answer::of(&reader.query(hosted_tables).await?),
+            ApiRequest::Tables => {
+                Answer::of(&reader.query(|node| bitcraps_api::tables(node.state())).await?)
+            }
             ApiRequest::Table(id) => Answer::of(&Self::table(reader, id).await?),
             ApiRequest::Odds(id) => {
-                let (rules, odds) = (Self::table(reader, id).await?.table.rules, self.odds.clone());
+                let (rules, odds) = (Self::table(reader, id).await?.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             ApiRequest::Seat(id, player) => {
@@ -156,8 +155,7 @@ impl Service {
             }
             ApiRequest::Invite => self.invite(parse(body)?, context, timeout).await?,
             ApiRequest::InviteGroup => {
-                let invitation =
-                    self.invite_group(GroupRenewal::parse(body)?, context, timeout).await?;
+                let invitation = self.invite_group(parse_renewal(body)?, context, timeout).await?;
                 Answer::of(&self.with_short_code(invitation))
             }
             ApiRequest::KeyCopies => Answer::of(&self.key_copies().await?),
@@ -206,8 +204,7 @@ impl Service {
             ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
             ApiRequest::Table(id) => Answer::of(&light::table(reader, id).await?),
             ApiRequest::Odds(id) => {
-                let (rules, odds) =
-                    (light::table(reader, id).await?.table.rules, self.odds.clone());
+                let (rules, odds) = (light::table(reader, id).await?.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             ApiRequest::Seat(id, player) => {
@@ -293,7 +290,8 @@ impl Service {
         }
         // Events are added on the node's thread, so none comes between them and the state.
         let find = move |node: &Node| {
-            snapshot(&node.status(), Some(bitcraps_api::tables(node.state())), events.newest())
+            let tables = bitcraps_api::tables(node.state()).into_iter().map(Into::into).collect();
+            snapshot(&node.status(), Some(tables), events.newest())
         };
         ask::query(&self.handle, find).await
     }
@@ -301,12 +299,8 @@ impl Service {
     async fn table(
         reader: &Reader<'_>,
         id: TableId,
-    ) -> Result<bitcraps_api::HostedTable, RequestError> {
-        let find = move |node: &Node| {
-            let entry = node.state().table(id).ok_or_else(|| table_not_found(id))?;
-            Ok(bitcraps_api::HostedTable::of(id, entry, node.state().is_dealt()))
-        };
-        reader.query(find).await?
+    ) -> Result<bitcraps_api::TableView, RequestError> {
+        reader.query(move |node| bitcraps_api::find_table(node.state(), id)).await?
     }
 
     fn admit_chat(&self, request: &ApiRequest) -> Result<(), RequestError> {
@@ -322,9 +316,4 @@ impl Service {
 /// Returns the error for a wrongly nested request, which the router never creates.
 fn nested() -> RequestError {
     RequestError::invalid("a request can have only one name and one demand")
-}
-
-fn hosted_tables(node: &Node) -> Vec<bitcraps_api::HostedSummary> {
-    let (state, is_dealt) = (node.state(), node.state().is_dealt());
-    state.tables().map(|(id, entry)| bitcraps_api::HostedSummary::of(id, entry, is_dealt)).collect()
 }

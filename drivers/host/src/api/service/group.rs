@@ -1,6 +1,6 @@
 //! `POST /v1/group-invitations`: creates or renews the invitation to this node's game.
 
-use bitcraps_api::group::GroupInvitationView;
+use bitcraps_api::group::{GroupInvitationView, GroupRenewal, looks_like_ms};
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms, MEMBERS};
 use bitcraps_protocol::chain::{TableId, TransactionId};
@@ -8,10 +8,9 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 
 use super::{CauseCode, Code, Context, Outcome, RequestError, Service, Timeout};
-use crate::api::group_terms::looks_like_ms;
 use crate::api::submitter::{Accepted, Prepared, partial};
 use crate::api::timeline::keeper::block_time;
-use crate::api::{GroupRenewal, GroupTerms, ask};
+use crate::api::{GroupTerms, ask};
 use crate::sys::sync::lock;
 
 /// The longest lifetime of an invitation: ten years.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::names::visible;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::{OperationRequest, PersonView, parse_peer};
@@ -22,9 +23,7 @@ use super::{Answer, CauseCode, Code, Context, Outcome, RequestError, Service, Ti
 use crate::api::night_link::{bank_name, own_name};
 use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
-use crate::api::{
-    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, NightRequest, ask, hex,
-};
+use crate::api::{HostLinkRequest, HostLinkView, KeyReturnRequest, NightRequest, ask, hex};
 use crate::sys::sync::lock;
 
 const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
@@ -146,7 +145,8 @@ impl Service {
         };
         let game = game.ok_or_else(no_game)?;
         if let HostTool::Renew { new_link } = tool {
-            let renewal = GroupRenewal { new_link, ..GroupRenewal::default() };
+            let mut renewal = GroupRenewal::default();
+            renewal.new_link = new_link;
             self.invite_group(renewal, &Context::new(None), timeout).await?;
             return Ok(Answer::of(&()));
         }

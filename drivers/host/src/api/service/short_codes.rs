@@ -14,8 +14,9 @@ use serde_json::json;
 use subtle::ConstantTimeEq as _;
 
 use super::{Answer, CauseCode, Code, RequestError, Service, parse};
+use crate::api::ask;
+use crate::api::short_code::short_forms;
 use crate::api::short_code::{GuessLimit, ShortCode};
-use crate::api::{InvitationWithCode, ShortCodeView, ask};
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
@@ -90,17 +91,20 @@ impl Service {
                 if has_expired || !parse_source(&ticket).is_some_and(is_current) {
                     return Err(no_code());
                 }
-                Ok(Answer::of(&ShortCodeView::new(&address, &pass)))
+                Ok(Answer::of(&short_forms(&address, &pass)))
             }
         }
     }
 
     /// Adds the short code to an invitation, if it has one.
-    pub(super) fn with_short_code(&self, invitation: GroupInvitationView) -> InvitationWithCode {
+    pub(super) fn with_short_code(
+        &self,
+        mut invitation: GroupInvitationView,
+    ) -> GroupInvitationView {
         let address = self.short_address().filter(|_| !self.has_expired(invitation.expires_ms));
         let short_code = address.zip(parse_source(&invitation.ticket));
-        let short_code = short_code.map(|(address, pass)| ShortCodeView::new(&address, &pass));
-        InvitationWithCode { invitation, short_code }
+        invitation.short_code = short_code.map(|(address, pass)| short_forms(&address, &pass));
+        invitation
     }
 
     /// Returns the page's address, if codes are offered. They are not if links lead to another
@@ -165,7 +169,7 @@ mod tests {
     #[test]
     fn codes_are_as_specified() {
         let pass = GroupPass { host: PeerId(vector("key0")), secret: vector("pass_secret") };
-        let code = ShortCodeView::new("pi.local", &pass).code.replace('-', "");
+        let code = short_forms("pi.local", &pass).code.replace('-', "");
         assert_eq!(code.as_bytes(), vector::<8>("spoken_code"));
 
         let key = [&[1][..], &vector::<32>("network_secret")].concat();

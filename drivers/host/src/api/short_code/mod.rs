@@ -11,10 +11,9 @@ pub(super) mod radio;
 use std::str::FromStr;
 
 use bitcraps_api::RequestError;
-use bitcraps_api::group::GroupInvitationView;
+use bitcraps_api::group::ShortCodeView;
 use bitcraps_api::ticket::GroupPass;
 use bitcraps_protocol::wire::Hash;
-use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 
 pub(super) use self::guesses::GuessLimit;
@@ -26,49 +25,17 @@ const SPOKEN_SYMBOLS: usize = 8;
 /// 70 bits. With any IPv4 address and port, the URL fits a QR code of version 3.
 const SCANNED_SYMBOLS: usize = 16;
 
-/// A group invitation, with its short code.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-// Generated clients keep the name of their type.
-#[cfg_attr(test, schemars(rename = "GroupInvitationView"))]
-#[non_exhaustive]
-pub struct InvitationWithCode {
-    /// The invitation.
-    #[serde(flatten)]
-    pub invitation: GroupInvitationView,
-    /// Absent if the invitation has expired, or if links do not lead directly to this node's page
-    /// on the local network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub short_code: Option<ShortCodeView>,
-}
-
-/// The short forms of a group link, which work only on the local network.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct ShortCodeView {
-    /// The page's address, such as `192.168.1.20:7713`.
-    pub address: String,
-    /// The code to type there, such as `K7HM-3XPD`.
-    pub code: String,
-    /// The URL that combines the address and the code.
-    pub link: String,
-    /// A longer URL for a QR code. It also works while wrong guesses block the code.
-    pub qr_link: String,
-}
-
-impl ShortCodeView {
-    pub(super) fn new(address: &str, pass: &GroupPass) -> Self {
-        let ShortCode(spoken) = ShortCode::of(pass, SPOKEN_SYMBOLS);
-        let ShortCode(scanned) = ShortCode::of(pass, SCANNED_SYMBOLS);
-        let (first, second) = spoken.split_at(SPOKEN_SYMBOLS / 2);
-        let code = format!("{first}-{second}");
-        Self {
-            address: address.to_owned(),
-            link: format!("http://{address}/{code}"),
-            qr_link: format!("http://{address}/{scanned}"),
-            code,
-        }
+/// Returns the short forms of the link with `pass`, for the page at `address`.
+pub(super) fn short_forms(address: &str, pass: &GroupPass) -> ShortCodeView {
+    let ShortCode(spoken) = ShortCode::of(pass, SPOKEN_SYMBOLS);
+    let ShortCode(scanned) = ShortCode::of(pass, SCANNED_SYMBOLS);
+    let (first, second) = spoken.split_at(SPOKEN_SYMBOLS / 2);
+    let code = format!("{first}-{second}");
+    ShortCodeView {
+        address: address.to_owned(),
+        link: format!("http://{address}/{code}"),
+        qr_link: format!("http://{address}/{scanned}"),
+        code,
     }
 }
 
@@ -129,7 +96,7 @@ mod tests {
     /// Printed QR codes must survive an upgrade.
     #[test]
     fn codes_of_a_link_never_change() {
-        let view = ShortCodeView::new("pi.local", &PASS);
+        let view = short_forms("pi.local", &PASS);
         assert_eq!(
             [view.link, view.qr_link],
             ["http://pi.local/RDWN-X6R9", "http://pi.local/4HENRD6M63DCEM93"]
@@ -138,7 +105,7 @@ mod tests {
 
     #[test]
     fn typed_forms_match_only_their_own_link() {
-        let ShortCodeView { code, link, qr_link, .. } = ShortCodeView::new("pi.local", &PASS);
+        let ShortCodeView { code, link, qr_link, .. } = short_forms("pi.local", &PASS);
         let other = GroupPass { secret: [3; 16], ..PASS };
         let separated = ["", " ", " \u{2013} "].map(|dash| code.replace('-', dash));
         let others = [format!(" {}.\n", code.to_lowercase()), link + "/", qr_link];

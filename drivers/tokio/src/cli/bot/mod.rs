@@ -159,8 +159,8 @@ impl Bot {
     /// omits the seats of players who are away, so a bot that is away sits down again, and none
     /// waits for an absent human.
     async fn playable_table(&self) -> Result<Option<(TableView, bool)>, ClientError> {
-        let Some(found) = find(&self.client, self.table).await? else { return Ok(None) };
-        let (mut view, hosting) = (found.table, found.hosting.unwrap_or_default());
+        let Some(mut view) = find(&self.client, self.table).await? else { return Ok(None) };
+        let hosting = view.hosting.clone().unwrap_or_default();
         view.seats.retain(|seat| !hosting.away.contains(&seat.player));
         Ok((!hosting.paused && !hosting.closing).then_some((view, hosting.last_hand)))
     }
@@ -221,14 +221,6 @@ impl Bot {
             Err(error) => Err(error),
         }
     }
-}
-
-/// Returns the table, or `None` if the node does not know it yet.
-pub(super) async fn find_table(
-    client: &Client,
-    table: u32,
-) -> Result<Option<TableView>, ClientError> {
-    Ok(find(client, table).await?.map(|found| found.table))
 }
 
 /// Waits for an event that may change the table, or for the polling interval.

@@ -26,7 +26,7 @@ use super::timeouts::{CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
 use crate::cli::bot::humans::{Humans, Wait};
-use crate::cli::bot::{Bot, ROLL_DELAY, bot_name, find_table};
+use crate::cli::bot::{Bot, ROLL_DELAY, bot_name};
 use crate::cli::browser::open_in_browser;
 use crate::cli::commands::account::receipt::{file_name, save};
 use crate::cli::environment::entropy;
@@ -37,6 +37,7 @@ use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, aside, grouped, names, words};
 use crate::cli::shell::start;
 use crate::cli::sys::resident_bytes;
+use crate::cli::which_table;
 
 const BANK: u64 = 500_000;
 const TABLE_NAME: &str = "bots";
@@ -252,7 +253,7 @@ impl<'a> Game<'a> {
         let mut first_round = 1;
         for client in [self.first(), self.cluster.house()] {
             first_round =
-                first_round.max(find_table(client, table).await?.map_or(1, |it| it.round));
+                first_round.max(which_table::find(client, table).await?.map_or(1, |it| it.round));
         }
         let last_round = self.arguments.rolls.map(|rolls| rolls.saturating_add(first_round - 1));
         let mut bots = JoinSet::new();
@@ -450,7 +451,7 @@ async fn name_if_unnamed(node: &Client, table: u32, name: String) -> Result<(), 
 }
 
 async fn wait_for_table(node: &Client, table: u32) -> Result<(), ClientError> {
-    while find_table(node, table).await?.is_none() {
+    while which_table::find(node, table).await?.is_none() {
         sleep(POLL_INTERVAL).await;
     }
     Ok(())
@@ -507,8 +508,9 @@ pub(super) async fn converge(
     table: u32,
 ) -> Result<Vec<SupplyView>, ClientError> {
     loop {
-        let query =
-            |node: Client| async move { tokio::try_join!(find_table(&node, table), node.supply()) };
+        let query = |node: Client| async move {
+            tokio::try_join!(which_table::find(&node, table), node.supply())
+        };
         let (views, supplies): (Vec<_>, Vec<_>) =
             cluster.query_all(query).await?.into_iter().unzip();
         let is_busy = views.into_iter().any(|view| view.is_none_or(|view| view.rolling));

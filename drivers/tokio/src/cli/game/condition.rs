@@ -74,8 +74,8 @@ impl Condition {
 
     /// Reads the game's table. If that fails, the rest is still described.
     pub(crate) async fn fetch(client: &Client, game: &GameView) -> Self {
-        let table = client.hosted_table(game.table).await.ok();
-        Self::new(game, table.as_ref().and_then(|it| Some((&it.table, it.hosting.as_ref()?))))
+        let table = client.table(game.table).await.ok();
+        Self::new(game, table.as_ref().and_then(|it| Some((it, it.hosting.as_ref()?))))
     }
 
     pub(crate) fn new(game: &GameView, table: Option<(&TableView, &HostingView)>) -> Self {

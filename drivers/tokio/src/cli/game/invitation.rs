@@ -1,7 +1,6 @@
 //! A game's group invitation: its terms, whether it needs approval, and its short code.
 
-use bitcraps_api::group::GroupInvitationView;
-use bitcraps_host::api::ShortCodeView;
+use bitcraps_api::group::{GroupInvitationView, ShortCodeView};
 use bitcraps_tokio::api_client::Client;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;

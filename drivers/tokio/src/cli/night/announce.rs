@@ -5,10 +5,10 @@ mod layout;
 pub(crate) mod practice;
 
 use anyhow::ensure;
-use bitcraps_api::group::GroupInvitationView;
+use bitcraps_api::group::{GroupInvitationView, GroupRenewal, ShortCodeView};
 use bitcraps_api::night::NightPlan;
 use bitcraps_api::{CauseCode, Code, GameView, TrustView};
-use bitcraps_host::api::{GroupRenewal, HostLinkRequest, HostLinkView, ShortCodeView};
+use bitcraps_host::api::{HostLinkRequest, HostLinkView};
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio_node::runtime::Running;
 use serde::Serialize;
@@ -93,9 +93,8 @@ pub(crate) async fn announce(
             "there is no link yet, because the night has not started"
         )
     );
-    let current = requests::found(client.current_invitation().await)?;
-    let short_code = current.as_ref().and_then(|current| current.short_code.clone());
-    let invitation = current.map(|current| current.invitation);
+    let mut invitation = requests::found(client.current_invitation().await)?;
+    let short_code = invitation.as_mut().and_then(|invitation| invitation.short_code.take());
     let ticket = invitation.as_ref().map(|invitation| invitation.ticket.clone());
     let link = ticket.as_ref().map(|ticket| match page {
         Some(page) => format!("{page}#{ticket}"),

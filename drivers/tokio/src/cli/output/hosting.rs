@@ -1,7 +1,7 @@
 //! Text about a hosted table's state, and about the steps that it takes by itself. It needs only a
 //! player's views, so it works on light nodes too.
 
-use bitcraps_api::{HostedSummary, PlayerView, StandingView};
+use bitcraps_api::{PlayerView, StandingView, TableSummary};
 
 use super::grouped;
 use super::names::{bet_name, who};
@@ -11,7 +11,7 @@ const NAMED: usize = 3;
 pub(crate) const LOBBY: &str = "waiting in the lobby until the host says that everybody is in";
 
 /// Returns a table's state for a list, if it is not simply open.
-pub(crate) const fn state(table: &HostedSummary) -> Option<&'static str> {
+pub(crate) const fn state(table: &TableSummary) -> Option<&'static str> {
     match (table.closing, table.paused, table.last_hand) {
         (true, ..) => Some("closing"),
         (_, true, true) => Some("paused, last hand"),

@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use bitcraps_api::night::counted;
 use bitcraps_api::{
-    DiceView, GatewayView, HostedSummary, MarkView, Path, PeerView, PluginView, RouteView,
-    SeatView, StatusView, TableView, TransactionState, TransactionView,
+    DiceView, GatewayView, MarkView, Path, PeerView, PluginView, RouteView, SeatView, StatusView,
+    TableSummary, TableView, TransactionState, TransactionView,
 };
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -173,13 +173,12 @@ fn peer(view: &PeerView, routes: &[RouteView], labels: &Labels) -> String {
     format!("{} {way}{time}{role}{points}", labels.of(&view.peer))
 }
 
-pub(crate) fn tables(tables: &[HostedSummary]) -> String {
+pub(crate) fn tables(tables: &[TableSummary]) -> String {
     if tables.is_empty() {
         return "no open tables; open one with: bitcraps table open NAME BANK".into();
     }
-    let lines = tables.iter().map(|hosted| {
-        let table = &hosted.summary;
-        let state = hosting::state(hosted).map_or(String::new(), |state| format!("  ({state})"));
+    let lines = tables.iter().map(|table| {
+        let state = hosting::state(table).map_or(String::new(), |state| format!("  ({state})"));
         let puck = table.point.map_or("come-out".into(), |point| format!("point {point}"));
         format!(
             "{:>4}  {} bank {:>12}  {} seated  roll {}  {puck}{state}",
@@ -190,7 +189,7 @@ pub(crate) fn tables(tables: &[HostedSummary]) -> String {
             table.round,
         )
     });
-    let warning = tables.iter().any(|table| table.summary.insecure_dealer);
+    let warning = tables.iter().any(|table| table.insecure_dealer);
     let warning = warning.then(|| format!("dice are {INSECURE}"));
     lines.chain(warning).collect::<Vec<_>>().join("\n")
 }

@@ -5,7 +5,7 @@ mod stop;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest, PlayerView};
+use bitcraps_api::{ChatRequest, Code, EventView, OperationRequest, PlayerView, TableSummary};
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
@@ -35,7 +35,7 @@ const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) enum Update {
     Table(Box<Game>),
-    Tables(Vec<HostedSummary>),
+    Tables(Vec<TableSummary>),
     Closed,
     /// Whether play has ceased because the host has stopped.
     HostStopped(bool),
@@ -104,7 +104,7 @@ impl Feed {
 
 async fn list(client: &Client, update: &Sender<Update>) -> Result<Infallible, ClientError> {
     loop {
-        let tables = client.hosted_tables().await?;
+        let tables = client.tables().await?;
         // Sending fails only while this task is being aborted.
         let _ = update.send(Update::Tables(tables)).await;
         sleep(RETRY_INTERVAL).await;
@@ -186,7 +186,7 @@ pub(super) async fn read(client: &Client, table: u32) -> Result<Game, ClientErro
     let (view, seat, condition) =
         tokio::try_join!(client.table(table), client.seat(table, None), client.condition())?;
     // A chat error must not hide the table.
-    let chat = client.lines_of(Some(table), None).await.map_or_else(|_| vec![], |it| it.lines);
+    let chat = client.chat_lines(Some(table), None).await.map_or_else(|_| vec![], |it| it.lines);
     Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
 }
 

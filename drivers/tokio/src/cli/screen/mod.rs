@@ -21,7 +21,7 @@ use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use bitcraps_api::night::REMATCH;
-use bitcraps_api::{CauseCode, ChatRequest, HostedSummary};
+use bitcraps_api::{CauseCode, ChatRequest, TableSummary};
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
@@ -42,10 +42,10 @@ const TICK: Duration = Duration::from_millis(250);
 const INITIAL_CHIP: u64 = 10;
 
 pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Result<()> {
-    let tables = session.client.hosted_tables().await?;
+    let tables = session.client.tables().await?;
     let table = match (arguments.table, &tables[..]) {
         (Some(table), _) => Some(table),
-        (None, [only]) => Some(only.summary.id),
+        (None, [only]) => Some(only.id),
         (None, []) => anyhow::bail!(refusal(CauseCode::NO_SUCH_TABLE, words::tables(&[]))),
         (None, _) => None,
     };
@@ -86,7 +86,7 @@ impl App {
     fn start(
         session: Session,
         table: Option<u32>,
-        tables: Vec<HostedSummary>,
+        tables: Vec<TableSummary>,
         theme: Theme,
     ) -> io::Result<Self> {
         let mut screen = Screen::new(INITIAL_CHIP);

@@ -7,7 +7,7 @@ pub(super) mod position;
 mod stake;
 
 use bitcraps_api::{
-    ConditionView, HostedSummary, LineView, OperationRequest, PlayerView, TableView,
+    ConditionView, LineView, OperationRequest, PlayerView, TableSummary, TableView,
 };
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::craps::{Bet, BetChoice};
@@ -20,7 +20,7 @@ use crate::cli::output::{grouped, hosting, seat};
 
 #[derive(Clone, Debug)]
 pub(super) struct Screen {
-    pub(super) tables: Vec<HostedSummary>,
+    pub(super) tables: Vec<TableSummary>,
     pub(super) game: Option<Game>,
     pub(super) night: Night,
     pub(super) mode: Mode,
@@ -178,7 +178,7 @@ impl Screen {
     }
 
     /// Updates the list of open tables.
-    pub(super) fn list(&mut self, tables: Vec<HostedSummary>) {
+    pub(super) fn list(&mut self, tables: Vec<TableSummary>) {
         self.connection_error = None;
         self.tables = tables;
         if let Mode::Tables { chosen } = &mut self.mode {

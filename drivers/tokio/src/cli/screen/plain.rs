@@ -6,7 +6,7 @@ use std::io::{self, IsTerminal as _};
 use std::thread;
 use std::time::Instant;
 
-use bitcraps_api::{CauseCode, ChatRequest, HostedSummary, OperationRequest, saved_text};
+use bitcraps_api::{CauseCode, ChatRequest, OperationRequest, TableSummary, saved_text};
 use bitcraps_host::api::table_named;
 use bitcraps_protocol::craps::spoken;
 use clap::{Parser as _, Subcommand as _};
@@ -58,7 +58,7 @@ last-hand [--cancel]  close the table after the seven-out";
 pub(super) async fn run(
     session: &Session,
     table: Option<u32>,
-    tables: &[HostedSummary],
+    tables: &[TableSummary],
 ) -> anyhow::Result<()> {
     let mut lines = lines();
     let table = match table {
@@ -101,7 +101,7 @@ fn lines() -> Receiver<Result<String, Usage>> {
 
 async fn choose(
     session: &Session,
-    tables: &[HostedSummary],
+    tables: &[TableSummary],
     lines: &mut Receiver<Result<String, Usage>>,
 ) -> anyhow::Result<u32> {
     session.output.words(&words::tables(tables))?;
@@ -111,10 +111,7 @@ async fn choose(
     };
     match line.trim().parse() {
         Ok(number) => Ok(number),
-        Err(_) => {
-            let tables: Vec<_> = tables.iter().map(|table| table.summary.clone()).collect();
-            Ok(table_named(&tables, line.trim()).map_err(Usage)?)
-        }
+        Err(_) => Ok(table_named(tables, line.trim()).map_err(Usage)?),
     }
 }
 

@@ -266,10 +266,12 @@ fn a_table_is_chosen_from_a_list() {
         round: 17,
         point: (id == 2).then_some(6),
         insecure_dealer: false,
+        paused: false,
+        last_hand: false,
+        closing: false,
     };
-    let open = |id, name| serde_json::from_value(serde_json::json!(summary(id, name))).unwrap();
     let mut screen = Screen::new(10);
-    screen.list(vec![open(1, "kitchen"), open(2, "garden")]);
+    screen.list(vec![summary(1, "kitchen"), summary(2, "garden")]);
     screen.press(KeyEvent::new(KeyCode::Down, KeyModifiers::NONE));
     expect("tables", &screen);
     assert_eq!(press(&mut screen, "\n"), Some(Request::Visit(Some(2))));

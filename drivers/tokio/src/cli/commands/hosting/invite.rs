@@ -2,14 +2,13 @@
 
 use anyhow::bail;
 use bitcraps_api::InvitationRequest;
-use bitcraps_api::group::GroupInvitationView;
-use bitcraps_host::api::GroupRenewal;
+use bitcraps_api::group::{GroupInvitationView, GroupRenewal};
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
-use crate::cli::game::invitation::{self, approval, terms};
+use crate::cli::game::invitation::{approval, terms};
 use crate::cli::game::{find, room};
 use crate::cli::night::announce::bluetooth::BluetoothInvitation;
 use crate::cli::night::reach;
@@ -43,9 +42,10 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let Invite { chips, table, relay, link, qr, .. } = invite;
     let page = if link { Some(page(session).await?) } else { None };
     if invite.group {
-        let invitation = renew(&session.client, &invite).await?;
+        let mut invitation = renew(&session.client, &invite).await?;
+        let short_code = invitation.view.short_code.take();
         aside(&terms(&invitation.view));
-        if link && let Some(short) = invitation::short_code(&session.client).await {
+        if link && let Some(short) = short_code {
             aside(&format!("on the same Wi-Fi, open {} and type {}", short.address, short.code));
         }
         let has_radio = session.client.condition().await.is_ok_and(|it| it.bluetooth.is_some());

@@ -28,7 +28,7 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
     // Subscribe before sending, so that no event is missed.
     let mut events = client.events().await?;
     if text.is_empty() || follow {
-        let lines = client.lines_of(room.table(), room.peer()).await?.lines;
+        let lines = client.chat_lines(room.table(), room.peer()).await?.lines;
         show(client, &room, &lines, &own, output).await?;
     }
     if !text.is_empty() {

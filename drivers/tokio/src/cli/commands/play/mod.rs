@@ -106,11 +106,11 @@ pub(crate) async fn announce_wait(session: &Session, table: u32) {
         return aside(&wait);
     }
     // The table is cheaper to read than the seat. The roll itself reports any error.
-    let Ok(table) = session.client.hosted_table(table).await else { return };
+    let Ok(table) = session.client.table(table).await else { return };
     if table.hosting.is_none_or(|hosting| hosting.waiting_for.is_empty()) {
         return;
     }
-    let Ok(view) = session.client.seat(table.table.id, None).await else { return };
+    let Ok(view) = session.client.seat(table.id, None).await else { return };
     if let (None, Some(ms @ 1..), Some(players)) =
         (&view.cannot_roll, view.betting_left_ms, hosting::awaited(&view))
     {

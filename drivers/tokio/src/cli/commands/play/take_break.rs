@@ -46,7 +46,7 @@ pub(crate) async fn run(session: &Session, arguments: Break) -> anyhow::Result<(
         .await?;
     let deadline = Instant::now() + ANSWER_TIMEOUT;
     loop {
-        let table = client.hosted_table(game.table).await?;
+        let table = client.table(game.table).await?;
         if table.hosting.as_ref().is_some_and(|hosting| hosting.paused == wants_pause) {
             return session.output.answer(&table, || match wants_pause {
                 true => "the table takes a break of up to 15 minutes; to end it, run: bitcraps \

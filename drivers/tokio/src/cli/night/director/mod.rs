@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::{CauseCode, Code, RequestError};
-use bitcraps_host::api::{GroupRenewal, PendingCommand};
+use bitcraps_host::api::PendingCommand;
 use bitcraps_host::runtime::records::NightStart;
 use bitcraps_protocol::night::NightHost;
 use bitcraps_protocol::night::director::{ChoiceError, Director};

@@ -13,9 +13,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_api::names::visible;
 use bitcraps_api::{GameView, OperationRequest, PersonView, TableView};
-use bitcraps_host::api::{GroupRenewal, GroupTerms, HistoryQuery, bank_name};
+use bitcraps_host::api::{GroupTerms, HistoryQuery, bank_name};
 use bitcraps_host::runtime::Handle;
 use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};

@@ -1,7 +1,7 @@
 //! Renews the game's link on behalf of `host`.
 
 use bitcraps_api::CauseCode;
-use bitcraps_host::api::GroupRenewal;
+use bitcraps_api::group::GroupRenewal;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 /// The number of requests, each of which waits 20 s for a block. A restored host makes none for at

@@ -126,7 +126,7 @@ impl Screen {
             KeyCode::Up | KeyCode::Char('k') => chosen.saturating_sub(1),
             KeyCode::Down | KeyCode::Char('j') => (chosen + 1).min(last),
             KeyCode::Enter | KeyCode::Char(' ') => {
-                return self.tables.get(chosen).map(|table| Request::Visit(Some(table.summary.id)));
+                return self.tables.get(chosen).map(|table| Request::Visit(Some(table.id)));
             }
             KeyCode::Char('q') | KeyCode::Esc => return Some(Request::Quit),
             KeyCode::Char('?') => {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bitcraps_api::saved_text::decoded;
 use bitcraps_api::{
-    FailedView, ReceiptView, TrustView, TrustedVerdict, check, decode_receipt, user_file,
+    FailedView, ReceiptView, TrustView, VerdictView, check, decode_receipt, user_file,
 };
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, TableId};
@@ -114,12 +114,11 @@ pub(crate) fn verify(
         round: roll.map(|roll| Round(roll.round)),
         player,
     };
-    let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
-    let result = TrustedVerdict::new(check(&bytes, trust, &asked), genesis);
+    let result = check(&bytes, trust, &asked);
     output.answer(&result, || verdict_words(&result, decode_receipt(&bytes).as_ref(), trust))?;
-    match result.verdict.failed {
+    match result.failed {
         None => Ok(()),
-        Some(FailedView { step, why }) if genesis.is_none() && step == Step::Validators.to_string() => {
+        Some(FailedView { step, why }) if header.is_some() && step == Step::Validators.to_string() => {
             Err(No(format!("{step}: {why}. {HEADER_ADVICE}")).into())
         }
         Some(FailedView { step, why }) if is_own_network && step == Step::Network.to_string() => {
@@ -196,8 +195,8 @@ fn header_digits(text: &str) -> Option<String> {
     (is_hex && digits.len() > 64).then_some(digits)
 }
 
-fn verdict_words(result: &TrustedVerdict, receipt: Option<&Receipt>, trust: Trust<'_>) -> String {
-    let TrustedVerdict { verdict, trust: parties, .. } = result;
+fn verdict_words(verdict: &VerdictView, receipt: Option<&Receipt>, trust: Trust<'_>) -> String {
+    let parties = &verdict.trust;
     let mut text = String::new();
     let mut line = |sign: &str, step: &str, found: &str| {
         writeln!(text, "{sign:<4} {step:<11} {found}").expect("writing to a string cannot fail");

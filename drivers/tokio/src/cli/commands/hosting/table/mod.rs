@@ -6,7 +6,7 @@ mod stats;
 pub(crate) mod watch;
 
 use anyhow::bail;
-use bitcraps_api::{HostedTable, OddsView, OperationRequest, PlayerView};
+use bitcraps_api::{OddsView, OperationRequest, PlayerView, TableView};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 
@@ -53,8 +53,8 @@ async fn draw(session: &Session, table: u32, amount: u64, change: Change) -> any
     let drawn = session.change(OperationRequest::Draw { table, amount }, change).await;
     if drawn.is_err()
         && !session.output.json
-        && let Ok(HostedTable { table, hosting: Some(hosting), .. }) =
-            session.client.hosted_table(table).await
+        && let Ok(table) = session.client.table(table).await
+        && let Some(hosting) = &table.hosting
         && amount > hosting.drawable
         && session.client.status().await.is_ok_and(|status| status.peer == table.owner)
     {
@@ -83,7 +83,7 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
 }
 
 async fn list(session: &Session) -> anyhow::Result<()> {
-    let tables = session.client.hosted_tables().await?;
+    let tables = session.client.tables().await?;
     session.output.answer(&tables, || words::tables(&tables))?;
     // Scripts rely on this exit code: a light node's list may be incomplete.
     if session.client.status().await?.light {
@@ -95,20 +95,20 @@ async fn list(session: &Session) -> anyhow::Result<()> {
 #[derive(Serialize)]
 struct ShowView {
     #[serde(flatten)]
-    table: HostedTable,
+    table: TableView,
     seat: PlayerView,
     odds: Vec<OddsView>,
 }
 
 async fn show(session: &Session, table: u32) -> anyhow::Result<()> {
     let Session { client, output } = session;
-    let (view, seat) = (client.hosted_table(table).await?, client.seat(table, None).await?);
+    let (view, seat) = (client.table(table).await?, client.seat(table, None).await?);
     if output.json {
         let odds = client.odds(table).await?;
         return output.answer(&ShowView { table: view, seat, odds }, String::new);
     }
     let waiting_for = client.status().await?.waiting_for;
-    output.words(&seat::screen(&view.table, &seat, &waiting_for, 0))?;
+    output.words(&seat::screen(&view, &seat, &waiting_for, 0))?;
     if view.hosting.is_some_and(|hosting| hosting.paused) {
         session.explain_pause(table).await;
     }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use bitcraps_api::{CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError};
+use bitcraps_api::{CauseCode, Code, EventView, LineView, PlayerView, RequestError, TableView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
@@ -22,7 +22,7 @@ const TICK: Duration = Duration::from_millis(250);
 struct Watch<'s> {
     session: &'s Session,
     id: u32,
-    view: HostedTable,
+    view: TableView,
     seat: PlayerView,
     /// When `view` was fetched.
     at: Instant,
@@ -76,8 +76,8 @@ async fn notice(client: &Client) -> Result<String, ClientError> {
 impl<'s> Watch<'s> {
     async fn start(session: &'s Session, id: u32) -> anyhow::Result<Self> {
         let client = &session.client;
-        let (view, seat) = (client.hosted_table(id).await?, client.seat(id, None).await?);
-        let seat = after_readmission(client, &view.table.owner, None, seat).await?;
+        let (view, seat) = (client.table(id).await?, client.seat(id, None).await?);
+        let seat = after_readmission(client, &view.owner, None, seat).await?;
         let waiting_for = notice(client).await?;
         let mut watch = Self {
             session,
@@ -93,13 +93,13 @@ impl<'s> Watch<'s> {
         };
         if session.output.is_screen() {
             let lines =
-                client.lines_of(Some(id), None).await.map_or_else(|_| vec![], |it| it.lines);
+                client.chat_lines(Some(id), None).await.map_or_else(|_| vec![], |it| it.lines);
             lines.iter().for_each(|line| watch.push_chat(line));
             watch.draw()?;
         } else if session.output.json {
             watch.print_json()?;
         } else {
-            session.output.words(&seat::screen(&watch.view.table, &watch.seat, "", 0))?;
+            session.output.words(&seat::screen(&watch.view, &watch.seat, "", 0))?;
         }
         Ok(watch)
     }
@@ -156,12 +156,12 @@ impl<'s> Watch<'s> {
         }
         let seat = async {
             let seat = client.seat(self.id, None).await?;
-            after_readmission(client, &view.table.owner, Some(&self.seat), seat).await
+            after_readmission(client, &view.owner, Some(&self.seat), seat).await
         };
         let Some(seat) = unless_closed(seat.await)? else {
             return self.finish().await;
         };
-        let before = std::mem::replace(&mut self.view, view).table;
+        let before = std::mem::replace(&mut self.view, view);
         let seat_before = std::mem::replace(&mut self.seat, seat);
         let changes = hosting::changes(&seat_before, &self.seat, &seat::sit(&self.seat));
         self.at = Instant::now();
@@ -176,7 +176,7 @@ impl<'s> Watch<'s> {
         if output.json {
             return self.print_json();
         }
-        if self.view.table.round > before.round
+        if self.view.round > before.round
             && let Some(last) = &self.seat.last_roll
         {
             output.words(&format!("roll {}: {}", last.round, seat::rolled(last)))?;
@@ -185,7 +185,7 @@ impl<'s> Watch<'s> {
             }
         }
         let seats = seat::seats(&before, &seat_before);
-        for (player, seat) in seat::seats(&self.view.table, &self.seat) {
+        for (player, seat) in seat::seats(&self.view, &self.seat) {
             // In line mode, the player's own commands have already printed their results.
             let is_known = output.plain && player == self.seat.player;
             if !is_known && !seats.contains(&(player, seat.clone())) {
@@ -198,9 +198,7 @@ impl<'s> Watch<'s> {
     /// Reports that the table has closed.
     async fn finish(&self) -> anyhow::Result<()> {
         let Session { client, output } = self.session;
-        if let Some((round, dice)) =
-            self.thrown.filter(|(round, _)| *round >= self.view.table.round)
-        {
+        if let Some((round, dice)) = self.thrown.filter(|(round, _)| *round >= self.view.round) {
             output.words(&format!("roll {round}: {}", words::dice_text(dice)))?;
         }
         if !output.json && self.seat.on_table > 0 {
@@ -219,7 +217,7 @@ impl<'s> Watch<'s> {
 
     fn chat_text(&self, line: &LineView) -> Option<String> {
         let (from, text) =
-            chat::shown(line, &names::who(&self.seat, &line.from), &self.view.table.owner)?;
+            chat::shown(line, &names::who(&self.seat, &line.from), &self.view.owner)?;
         Some(format!("{from}: {text}"))
     }
 
@@ -241,7 +239,7 @@ impl<'s> Watch<'s> {
         let news =
             if self.news.is_empty() { vec![] } else { seat::paragraph("note", &self.news, 2) };
         let reserved = self.chat.len() + news.len();
-        let mut text = seat::screen(&self.view.table, &seat, &self.waiting_for, reserved);
+        let mut text = seat::screen(&self.view, &seat, &self.waiting_for, reserved);
         text.extend(news.iter().flat_map(|line| ["\n", line]));
         for (index, line) in self.chat.iter().enumerate() {
             let label = if index == 0 { "chat" } else { "" };
