@@ -148,13 +148,17 @@ impl Server {
                 event
             }
             Input::Submit(..)
-            | Input::SubmitLight(..)
+            | Input::SubmitLight { .. }
             | Input::Query(..)
             | Input::QueryLight(..)
             | Input::Blocks(..)
             | Input::Prove(..)
             | Input::Subscribe(..)
-            | Input::Dialer(..) => unreachable!("only the page's listener uses this inbox"),
+            | Input::Dialer(..)
+            | Input::FollowNight(_)
+            | Input::AddRecords(_)
+            | Input::PublishRecord(_)
+            | Input::RecallRoll(_) => unreachable!("only the page's listener uses this inbox"),
         }
     }
 }

@@ -36,7 +36,6 @@ use super::receipt::find_material;
 use super::submitter::Unpark;
 use super::{Consistency, ask};
 use crate::runtime::Handle;
-use crate::runtime::records::RecordCall;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 const SERVICE: &str = "scores";
@@ -263,8 +262,9 @@ impl Worker {
         let mut by_age = Vec::from_iter(nights.iter().map(|night| night.dossier.night()));
         by_age.sort_by_key(|night| night.started);
         by_age.into_iter().for_each(|night| _ = self.shared.add_night(night));
-        let dossiers = nights.iter().map(|night| Box::new(night.dossier.clone()));
-        self.handle.call_records(dossiers.map(RecordCall::Add));
+        for night in &nights {
+            self.handle.add_night_records(night.dossier.clone());
+        }
         let reports = nights.into_iter().filter_map(|StoredNight { dossier, report }| {
             Some((dossier.night(), (dossier, report?)))
         });
@@ -350,7 +350,7 @@ impl Worker {
         guest.handle(now(self), GuestInput::Block);
         while let Some(step) = guest.poll() {
             match step {
-                GuestStep::Follow(night) => self.handle.call_records([RecordCall::Follow(night)]),
+                GuestStep::Follow(night) => self.handle.follow_night(night),
                 GuestStep::FetchRoll(table, round) => {
                     if let Some(dossier) = dossiers.iter().find(|own| own.latest().table == table) {
                         self.recall_rolls(dossier).await;
@@ -414,7 +414,7 @@ impl Worker {
         for round in first.0..record.next_roll {
             match rolls.material(table, Round(round)) {
                 Ok(Some(material)) if !self.shared.is_stopping() => {
-                    self.handle.call_records([RecordCall::Recall(Box::new(material))]);
+                    self.handle.recall_roll(material);
                 }
                 Ok(_) | Err(_) => return,
             }
@@ -429,7 +429,7 @@ impl Worker {
         }
         let reader = Reader::new(&self.handle, &self.progress, Consistency::default());
         let (material, genesis) = find_material(&reader, table, round).await?;
-        self.handle.call_records([RecordCall::Recall(Box::new(material.clone()))]);
+        self.handle.recall_roll(material.clone());
         let receipt = material.receipt(None)?;
         match receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
             Ok(_) => Ok(receipt),

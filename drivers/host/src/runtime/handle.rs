@@ -20,7 +20,7 @@ use crate::runtime::contacts::{Away, Roster, Unreachable};
 use crate::runtime::currency::Currency;
 use crate::runtime::diagnosis::{Activity, Diagnosis, Writes};
 use crate::runtime::gateways::Gateways;
-use crate::runtime::inbox::{Input, Shared};
+use crate::runtime::inbox::{Input, LightRefusal, LightReply, Shared};
 use crate::runtime::life::Phase;
 use crate::runtime::links::Links;
 use crate::runtime::metrics::Metrics;
@@ -105,7 +105,8 @@ impl Handle {
         command: Command,
         reply: impl FnOnce(Result<CommandId, SubmitError>) + Send + 'static,
     ) {
-        self.request(Input::SubmitLight(Box::new(command), Box::new(reply)));
+        let reply: LightReply = Box::new(|answer| reply(answer.map_err(|refusal| refusal.error)));
+        self.request(Input::SubmitLight { command: Box::new(command), absent_until: None, reply });
     }
 
     /// Submits `command` to a full or light node. An error says whether it can still take effect.
@@ -114,28 +115,35 @@ impl Handle {
         command: Command,
         reply: impl FnOnce(Result<CommandId, RequestError>) + Send + 'static,
     ) {
+        self.submit_absent(command, None, reply);
+    }
+
+    /// Submits `command`. No block up to `absent_until` has its transaction, so a light node
+    /// searches only the later ones.
+    pub(crate) fn submit_absent(
+        &self,
+        command: Command,
+        absent_until: Option<Height>,
+        reply: impl FnOnce(Result<CommandId, RequestError>) + Send + 'static,
+    ) {
         if !self.status().light {
             return self.submit(command, |answer| reply(answer.map_err(RequestError::from)));
         }
-        let shared = self.inbox.clone();
-        self.submit_light(command, move |answer| {
-            let refused = *lock(&shared.refused);
-            reply(answer.map_err(RequestError::from).map_err(|error| match refused {
+        let explain = |LightRefusal { error, transaction }| {
+            let error = RequestError::from(error);
+            match transaction {
                 Some((id, Effect::None)) => error.with_effect(Effect::None, Some(id)),
                 Some((id, _)) => error.uncertain(Some(id)),
                 None => error,
-            }));
-        });
+            }
+        };
+        let reply: LightReply = Box::new(move |answer| reply(answer.map_err(explain)));
+        self.request(Input::SubmitLight { command: Box::new(command), absent_until, reply });
     }
 
     /// Calls `query` with the node. Light nodes only.
     pub fn query_light(&self, query: impl FnOnce(&LightNode) + Send + 'static) {
         self.request(Input::QueryLight(Box::new(query)));
-    }
-
-    /// Has [`LightNode::note_absent`] called at the next submission of this transaction.
-    pub(crate) fn note_absent(&self, id: CommandId, height: Height) {
-        lock(&self.inbox.absent).insert(id, height);
     }
 
     /// Calls `query` with the node. Full nodes only.

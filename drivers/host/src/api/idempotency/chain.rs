@@ -77,10 +77,7 @@ pub(super) fn submit(
     absent_until: Option<Height>,
     reply: impl FnOnce(Result<TransactionId, RequestError>) + Send + 'static,
 ) {
-    if let Some(height) = absent_until {
-        handle.note_absent(signed.id(), height);
-    }
-    handle.submit_command(Command::Submit(signed), reply);
+    handle.submit_absent(Command::Submit(signed), absent_until, reply);
 }
 
 /// Returns a height up to which no block has a transaction that was signed after the block `after`,

@@ -12,12 +12,15 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
+use bitcraps_api::Effect;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{
     Command, CommandError, CommandId, Direction, Endpoint, Event, LinkId, LinkKind, Notice,
 };
 use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::night::{Dossier, NightId, Record};
 use bitcraps_protocol::node::{LightNode, Node, QueryError, SubmitError};
+use bitcraps_protocol::receipt::Material;
 use bytes::Bytes;
 
 use crate::runtime::contacts::Contacts;
@@ -27,7 +30,6 @@ use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
 use crate::runtime::listeners::Listeners;
 use crate::runtime::pending_writes::PendingWrites;
-use crate::runtime::records::RecordCall;
 use crate::runtime::services::Services;
 use crate::runtime::watchers::Watchers;
 use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
@@ -56,7 +58,21 @@ const BATCH: usize = 64;
 pub type Reply = Box<dyn FnOnce(Result<CommandId, CommandError>) + Send>;
 
 /// The callback for the result of a light node's command.
-pub type LightReply = Box<dyn FnOnce(Result<CommandId, SubmitError>) + Send>;
+pub type LightReply = Box<dyn FnOnce(Result<CommandId, LightRefusal>) + Send>;
+
+/// The error of a light node's command.
+pub struct LightRefusal {
+    /// The cause.
+    pub error: SubmitError,
+    /// The transaction that peers have refused, if any, and whether it can still take effect.
+    pub transaction: Option<(CommandId, Effect)>,
+}
+
+impl From<SubmitError> for LightRefusal {
+    fn from(error: SubmitError) -> Self {
+        Self { error, transaction: None }
+    }
+}
 
 /// A query that runs on a full node's thread.
 pub type NodeQuery = Box<dyn FnOnce(&Node) + Send>;
@@ -88,7 +104,14 @@ pub enum Input {
     /// A command of the local player.
     Submit(Box<Command>, Reply),
     /// A command of a light node's player.
-    SubmitLight(Box<Command>, LightReply),
+    SubmitLight {
+        /// The command.
+        command: Box<Command>,
+        /// For a transaction that is sent again, the height for [`LightNode::note_absent`].
+        absent_until: Option<Height>,
+        /// The callback for the result.
+        reply: LightReply,
+    },
     /// A query of a full node.
     Query(NodeQuery),
     /// A query of a light node.
@@ -101,6 +124,14 @@ pub enum Input {
     Subscribe(Observer),
     /// Registers the dialer of the transport with this tag.
     Dialer(u8, Dialer),
+    /// Has the node fetch the records of a game, up to this night.
+    FollowNight(NightId),
+    /// The stored records of a night.
+    AddRecords(Box<Dossier>),
+    /// A record of a full node's own game, which it signs and sends to the guests.
+    PublishRecord(Box<Record>),
+    /// A stored roll, with which a full node's guests check the records.
+    RecallRoll(Box<Material>),
 }
 
 /// A link that came up.
@@ -155,12 +186,6 @@ pub(crate) struct Shared {
     pub(crate) phase: Phase,
     /// Whether the node refuses every link.
     pub(crate) is_isolated: Mutex<bool>,
-    /// The refused transaction while its [`LightReply`] runs, whose released type has no room for it.
-    pub(crate) refused: Mutex<Option<(CommandId, bitcraps_api::Effect)>>,
-    /// The arguments of [`LightNode::note_absent`] for queued submissions, for the same reason.
-    pub(crate) absent: Mutex<BTreeMap<CommandId, Height>>,
-    /// The changes to the night records that wait for a tick.
-    pub(super) record_calls: Mutex<Vec<RecordCall>>,
     /// The number of nights whose terms are not stored yet.
     pub(super) night_starts: Mutex<u32>,
     pub(super) watchers: Watchers,
@@ -328,13 +353,17 @@ impl Input {
             | Self::LinkUp(LinkUp { link, .. }) => Some(*link),
             Self::Event(_)
             | Self::Submit(..)
-            | Self::SubmitLight(..)
+            | Self::SubmitLight { .. }
             | Self::Query(_)
             | Self::QueryLight(_)
             | Self::Blocks(..)
             | Self::Prove(..)
             | Self::Subscribe(_)
-            | Self::Dialer(..) => None,
+            | Self::Dialer(..)
+            | Self::FollowNight(_)
+            | Self::AddRecords(_)
+            | Self::PublishRecord(_)
+            | Self::RecallRoll(_) => None,
         }
     }
 
@@ -342,7 +371,7 @@ impl Input {
     fn is_request(&self) -> bool {
         match self {
             Self::Submit(..)
-            | Self::SubmitLight(..)
+            | Self::SubmitLight { .. }
             | Self::Query(_)
             | Self::QueryLight(_)
             | Self::Blocks(..)
@@ -356,7 +385,11 @@ impl Input {
                     | Event::SnapshotWanted
                     | Event::Tick
             ),
-            Self::LinkUp(_) => false,
+            Self::LinkUp(_)
+            | Self::FollowNight(_)
+            | Self::AddRecords(_)
+            | Self::PublishRecord(_)
+            | Self::RecallRoll(_) => false,
         }
     }
 }
@@ -374,9 +407,14 @@ impl Shared {
 
     /// Adds the completion of an action. Bounded by the number of actions that the node requested.
     pub(crate) fn complete(&self, event: Event) {
+        self.deliver(Input::Event(event));
+    }
+
+    /// Adds an input that must not be lost in a backlog, and whose number the caller bounds.
+    pub(crate) fn deliver(&self, input: Input) {
         let state = lock(&self.state);
         if !state.is_closed {
-            self.push(state, Input::Event(event));
+            self.push(state, input);
         }
     }
 
@@ -518,12 +556,16 @@ mod tests {
                 Input::Event(Event::LinkDown { link }) => format!("{link} down"),
                 Input::Event(event) => format!("{event:?}"),
                 Input::LinkUp(up) => format!("{} up", up.link),
-                Input::Submit(..) | Input::SubmitLight(..) => "submit".into(),
+                Input::Submit(..) | Input::SubmitLight { .. } => "submit".into(),
                 Input::Query(_) | Input::QueryLight(_) => "query".into(),
                 Input::Blocks(..) => "blocks".into(),
                 Input::Prove(..) => "prove".into(),
                 Input::Subscribe(_) => "subscribe".into(),
                 Input::Dialer(transport, _) => format!("dialer {transport}"),
+                Input::FollowNight(_)
+                | Input::AddRecords(_)
+                | Input::PublishRecord(_)
+                | Input::RecallRoll(_) => "records".into(),
             })
             .collect()
     }

@@ -10,8 +10,8 @@ use bitcraps_store::journal::Background;
 use super::Loop;
 use crate::runtime::endpoint::lasting_address;
 use crate::runtime::host::{Exit, FailureKind};
+use crate::runtime::inbox::LightRefusal;
 use crate::runtime::{contacts, displacement, old_branch};
-use crate::sys::sync::lock;
 
 impl Loop {
     pub(super) fn perform(&mut self) -> Result<(), Exit> {
@@ -32,7 +32,7 @@ impl Loop {
                 }
                 LightOutput::Submitted { submission, answer } => {
                     if let Some(reply) = self.submit_replies.remove(&submission) {
-                        reply(answer);
+                        reply(answer.map_err(Into::into));
                     }
                 }
                 LightOutput::Keep(bytes) => self.header_file.set(bytes),
@@ -54,9 +54,7 @@ impl Loop {
                 }
                 let reply = self.submit_replies.remove(&submission?)?;
                 let effect = if is_confirmed { Effect::None } else { Effect::Unknown };
-                *lock(&self.shared.refused) = Some((id, effect));
-                reply(Err(error));
-                *lock(&self.shared.refused) = None;
+                reply(Err(LightRefusal { error, transaction: Some((id, effect)) }));
                 None
             }
             LightEvent::Resolved(notice) => Some(LightOutput::Action(Action::Notify(notice))),

@@ -3,6 +3,7 @@
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Command, Direction, Event, RecordKey};
 use bitcraps_protocol::light::Query;
+use bitcraps_protocol::night::{Dossier, NightId, Record};
 use bitcraps_protocol::node::SubmitError;
 use bitcraps_store::journal::Journal;
 use bytes::Bytes;
@@ -10,12 +11,12 @@ use bytes::Bytes;
 use super::Loop;
 use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
 use crate::runtime::host::Exit;
-use crate::runtime::inbox::{Input, LightReply, LinkUp, ProofReply, Reply};
-use crate::runtime::records;
-use crate::sys::sync::lock;
+use crate::runtime::inbox::{Input, LightRefusal, LightReply, LinkUp, ProofReply, Reply};
+use crate::runtime::machine::Machine;
 
 /// The maximum number of observers. Further ones are dropped.
 const MAX_OBSERVERS: usize = 256;
+const INVALID_RECORD: &str = "a night's stored record has an invalid signature, and is ignored";
 
 impl Loop {
     /// Handles one input. An unsupported request is dropped with its callback, which notifies the
@@ -25,7 +26,9 @@ impl Loop {
             Input::Event(event) => return self.accept_event(event),
             Input::LinkUp(up) => return self.link_up(up),
             Input::Submit(command, reply) => return self.submit(*command, reply),
-            Input::SubmitLight(command, reply) => return self.submit_light(*command, reply),
+            Input::SubmitLight { command, absent_until, reply } => {
+                return self.submit_light(*command, absent_until, reply);
+            }
             Input::QueryLight(query) => {
                 if let Some(node) = self.machine.light() {
                     query(node);
@@ -50,6 +53,15 @@ impl Loop {
             }
             Input::Dialer(transport, dialer) => {
                 self.dialers.insert(transport, dialer);
+            }
+            Input::FollowNight(night) => return self.follow_night(night),
+            Input::AddRecords(dossier) => return self.add_records(&dossier),
+            Input::PublishRecord(record) => return self.publish_record(*record),
+            Input::RecallRoll(material) => {
+                if let Machine::Full(node) = &mut self.machine {
+                    node.recall_roll(*material);
+                }
+                return self.perform();
             }
         }
         Ok(())
@@ -78,11 +90,8 @@ impl Loop {
             | Event::WallClock { .. }
             | Event::Discovered { .. }
             | Event::Reachable { .. }
-            | Event::SnapshotWanted => true,
-            Event::Tick => {
-                records::run_calls(&self.shared, &mut self.machine, self.clock.now());
-                true
-            }
+            | Event::SnapshotWanted
+            | Event::Tick => true,
         };
         if let (true, Event::Received { frame, .. }) = (is_relevant, &event) {
             self.metrics.counted.received(frame.len());
@@ -104,10 +113,12 @@ impl Loop {
         let Some(node) = self.machine.full() else {
             let refused = |answer| match answer {
                 Ok(id) => reply(Ok(id)),
-                Err(SubmitError::Refused(refusal)) => reply(Err(refusal)),
+                Err(LightRefusal { error: SubmitError::Refused(refusal), .. }) => {
+                    reply(Err(refusal))
+                }
                 Err(_) => {}
             };
-            return self.submit_light(command, Box::new(refused));
+            return self.submit_light(command, None, Box::new(refused));
         };
         // These have no result of their own: the caller reads their effect from the status.
         let changes_key = matches!(command, Command::Rotate { .. } | Command::Endorse { .. });
@@ -121,11 +132,16 @@ impl Loop {
         self.perform()
     }
 
-    fn submit_light(&mut self, command: Command, reply: LightReply) -> Result<(), Exit> {
+    fn submit_light(
+        &mut self,
+        command: Command,
+        absent_until: Option<Height>,
+        reply: LightReply,
+    ) -> Result<(), Exit> {
         let now = self.clock.now();
         let Some(node) = self.machine.light() else { return Ok(()) };
         let absent = match &command {
-            Command::Submit(signed) => lock(&self.shared.absent).remove_entry(&signed.id()),
+            Command::Submit(signed) => absent_until.map(|height| (signed.id(), height)),
             _ => None,
         };
         match node.submit(now, command) {
@@ -137,8 +153,39 @@ impl Loop {
             }
             Err(refusal) => {
                 self.metrics.counted.refused(&refusal);
-                reply(Err(SubmitError::Refused(refusal)));
+                reply(Err(SubmitError::Refused(refusal).into()));
             }
+        }
+        self.perform()
+    }
+
+    fn follow_night(&mut self, night: NightId) -> Result<(), Exit> {
+        let now = self.clock.now();
+        match &mut self.machine {
+            Machine::Full(node) => node.follow_night(now, night),
+            Machine::Light(node) => node.follow_night(now, night),
+            Machine::Relay(_) => {}
+        }
+        self.perform()
+    }
+
+    fn add_records(&mut self, dossier: &Dossier) -> Result<(), Exit> {
+        let added = match &mut self.machine {
+            Machine::Full(node) => node.add_night_records(self.clock.now(), dossier),
+            Machine::Light(node) => node.add_night_records(dossier),
+            Machine::Relay(_) => Ok(()),
+        };
+        if added.is_err() {
+            tracing::warn!("{INVALID_RECORD}");
+        }
+        self.perform()
+    }
+
+    fn publish_record(&mut self, record: Record) -> Result<(), Exit> {
+        if let Machine::Full(node) = &mut self.machine
+            && node.publish_night_record(self.clock.now(), record).is_err()
+        {
+            tracing::warn!("{INVALID_RECORD}");
         }
         self.perform()
     }
