@@ -5,10 +5,8 @@ use std::collections::VecDeque;
 use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_practice::hands;
 use bitcraps_practice::hands::HandLine;
-use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{TableId, rules};
-use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::chain::TableId;
 use bytes::Bytes;
 
 use super::answer::{ErrorBody, json_line};
@@ -32,17 +30,14 @@ pub struct HandFile {
 impl HandFile {
     /// Starts exporting the hands of `table`, which may be closed.
     pub(super) async fn of(reader: &Reader<'_>, table: TableId) -> Result<Self, RequestError> {
-        let find = reader.query(move |node| {
-            let next_table = node.state().meta().next_table;
-            let is_hosted =
-                node.state().reconfiguration().is_some_and(|it| it.rules >= rules::HOSTED);
-            (next_table, node.header().height, is_hosted.then(|| node.genesis().clone()))
+        let find = reader.query(|node| {
+            (node.state().meta().next_table, node.header().height, node.genesis().clone())
         });
         let (next_table, end, genesis) = find.await?;
         check_has_existed(table, next_table)?;
         Ok(Self {
             handle: reader.handle.clone(),
-            hands: Some(genesis.map_or(Hands::new(table), |it| Hands::executing(table, &it))),
+            hands: Some(Hands::new(table, &genesis)),
             height: Height(0),
             end,
             lines: VecDeque::new(),
@@ -72,10 +67,6 @@ impl HandFile {
             let message = format!("this node does not keep block {next}: ask another one");
             return Err(RequestError::new(Code::NotFound, CauseCode::BLOCKS_MISSING, message));
         }
-        let keys = ask::query(&self.handle, |node| {
-            node.state().dice_keys().map(|(epoch, key)| (epoch, key.clone())).collect()
-        });
-        let keys: Vec<(Epoch, DiceKey)> = keys.await?;
         let (mut height, end) = (self.height, self.end);
         let apply = move || {
             let mut lines = VecDeque::new();
@@ -84,7 +75,7 @@ impl HandFile {
                     break;
                 }
                 height = at;
-                lines.extend(hands.apply(&block, &keys)?.into_iter().map(format_line));
+                lines.extend(hands.apply(&block)?.into_iter().map(format_line));
             }
             Ok((Some(hands), height, lines))
         };

@@ -9,13 +9,11 @@
 
 use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_practice::hands::HandLine;
-use bitcraps_protocol::beacon::{CoinProof, DiceKey};
-use bitcraps_protocol::block::{Header, View};
 use bitcraps_protocol::chain::{Body, Cause, Chain, Effects, Genesis, Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::hand::{Action, Hand, Name, Op, Step, Verdict};
 use bitcraps_protocol::craps::{Bet, Chips, Dice, Player, Round, Rules, Settlement, TableEvent};
-use bitcraps_protocol::identity::{Epoch, PeerId};
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
 
 /// The chips with which every player of an exported hand begins: more than anybody has, and a
@@ -32,7 +30,7 @@ pub struct Hands {
     /// The number of tables that the chain has opened so far.
     opened: u32,
     /// Executes the blocks. Only that reveals the steps that a hosted table takes by itself.
-    chain: Option<Box<Chain>>,
+    chain: Box<Chain>,
     script: Option<Script>,
 }
 
@@ -50,70 +48,50 @@ struct Script {
     lines: Vec<HandLine>,
 }
 
-/// A roll in progress, with the deposits and withdrawals that wait for its settlement.
+/// A roll in progress, with the deposits that wait for its settlement.
 #[derive(Debug)]
 struct Roll {
-    view: View,
     queued: Chips,
-    asked: Chips,
 }
 
 impl Hands {
-    /// Starts deriving the hands of `table`, which may be closed, from a chain under rules 1 and 2.
-    /// Later rules need [`Hands::executing`].
-    pub const fn new(table: TableId) -> Self {
-        Self { id: table, opened: 0, chain: None, script: None }
-    }
-
-    /// Like [`Hands::new`], for any rules. It is slower, because it executes every block.
-    pub fn executing(table: TableId, genesis: &Genesis) -> Self {
-        Self { chain: Some(Box::new(Chain::new(genesis))), ..Self::new(table) }
+    /// Starts deriving the hands of `table`, which may be closed.
+    pub fn new(table: TableId, genesis: &Genesis) -> Self {
+        Self { id: table, opened: 0, chain: Box::new(Chain::new(genesis)), script: None }
     }
 
     /// Applies the next block, given as its journal record, and returns the lines that it
-    /// completes. `keys` are the chain's dice keys.
-    pub fn apply(
-        &mut self,
-        record: &[u8],
-        keys: &[(Epoch, DiceKey)],
-    ) -> Result<Vec<HandLine>, RequestError> {
+    /// completes.
+    pub fn apply(&mut self, record: &[u8]) -> Result<Vec<HandLine>, RequestError> {
         let Ok(Entry::Decided(Decided { block, .. })) = Entry::from_bytes(record) else {
             return Err(broken("a record is not a final block"));
         };
         let body = Body::of(&block.header, &block.body);
         let body = body.ok_or_else(|| broken("a block has no body"))?;
         let header = &block.header;
-        let effects = match &mut self.chain {
-            Some(chain) => {
-                chain.replay(header, &block.body).map_err(broken)?;
-                chain.finalize(&header.hash()).effects
-            }
-            None => Effects::default(),
-        };
-        if let Some(script) = &mut self.script {
-            match effects.settled.iter().position(|(table, ..)| *table == self.id) {
-                Some(index) => {
-                    let (Settlement { dice, drawn, .. }, _) = effects.settlements[index];
-                    script.settle(dice, Some(drawn))?;
-                    script.take_down_returned(&effects, Cause::Settlement(index))?;
-                }
-                None => body.coins.iter().try_for_each(|proof| script.coin(proof, header, keys))?,
-            }
+        self.chain.replay(header, &block.body).map_err(broken)?;
+        let effects = self.chain.finalize(&header.hash()).effects;
+        if let Some(script) = &mut self.script
+            && let Some(index) = effects.settled.iter().position(|(table, ..)| *table == self.id)
+        {
+            let (Settlement { dice, drawn, .. }, _) = effects.settlements[index];
+            script.settle(dice, drawn)?;
+            script.take_down_returned(&effects, Cause::Settlement(index))?;
         }
         for (index, signed) in body.transactions.iter().enumerate() {
             let transaction = signed.read().map_err(broken)?;
-            self.operation(transaction.sender.peer, &transaction.operation, header.view)?;
+            self.operation(transaction.sender.peer, &transaction.operation)?;
             if let Some(script) = &mut self.script {
                 script.take_down_returned(&effects, Cause::Transaction(index))?;
             }
         }
         let Some(script) = &mut self.script else { return Ok(Vec::new()) };
         if body.rolls.contains(&self.id) {
-            script.throw(header.view);
+            script.throw();
         }
         script.take_down_returned(&effects, Cause::Time)?;
         // The table calls bets on without an event.
-        if let Some(entry) = self.chain.as_ref().and_then(|chain| chain.state().table(self.id)) {
+        if let Some(entry) = self.chain.state().table(self.id) {
             for (player, bet, _) in entry.table.bets() {
                 let is_working = entry.table.is_working(player, bet);
                 if is_working != script.hand.table().is_working(player, bet) {
@@ -131,12 +109,7 @@ impl Hands {
         script.lines
     }
 
-    fn operation(
-        &mut self,
-        sender: PeerId,
-        operation: &Operation,
-        view: View,
-    ) -> Result<(), RequestError> {
+    fn operation(&mut self, sender: PeerId, operation: &Operation) -> Result<(), RequestError> {
         if let Operation::OpenTable { rules, bank, .. } = operation {
             self.opened += 1;
             if self.opened == self.id.0 {
@@ -145,7 +118,7 @@ impl Hands {
         }
         match (&mut self.script, operation.place()) {
             (Some(script), Some((table, _))) if table == self.id => {
-                script.operation(Player(sender.0), operation, view)
+                script.operation(Player(sender.0), operation)
             }
             _ => Ok(()),
         }
@@ -159,12 +132,7 @@ impl Script {
         Ok(Self { id, hand, round: Round(1), begins: Some(bank), actions, roll: None, lines })
     }
 
-    fn operation(
-        &mut self,
-        who: Player,
-        operation: &Operation,
-        view: View,
-    ) -> Result<(), RequestError> {
+    fn operation(&mut self, who: Player, operation: &Operation) -> Result<(), RequestError> {
         let has_bets = self.has_bets(who);
         match (operation, &mut self.roll) {
             (Operation::Stand { .. }, _) if has_bets => {
@@ -181,9 +149,10 @@ impl Script {
                 self.play(own(who, Action { amount: *amount, ..Action::with(Op::Down, *bet) }))?;
             }
             (Operation::SetWorking { bet, on, .. }, _) => self.call(who, *bet, *on)?,
-            (Operation::Roll { .. }, _) => self.throw(view),
+            (Operation::Roll { .. }, _) => self.throw(),
             (Operation::Fund { amount, .. }, Some(roll)) => roll.queued.0 += amount.0,
-            (Operation::Draw { amount, .. }, Some(roll)) => roll.asked.0 += amount.0,
+            // The settlement says how much of it is paid.
+            (Operation::Draw { .. }, Some(_)) => {}
             (Operation::Fund { amount, .. }, None) => self.move_chips(Op::Fund, *amount)?,
             (Operation::Draw { amount, .. }, None) => self.move_chips(Op::Draw, *amount)?,
             (
@@ -208,37 +177,17 @@ impl Script {
     }
 
     /// Starts a roll, or redraws the one in progress, which keeps its deferred chips.
-    fn throw(&mut self, view: View) {
-        self.roll.get_or_insert(Roll { view, queued: Chips::ZERO, asked: Chips::ZERO }).view = view;
+    fn throw(&mut self) {
+        self.roll.get_or_insert(Roll { queued: Chips::ZERO });
     }
 
-    /// Settles the roll that waits for this coin, if there is one.
-    fn coin(
-        &mut self,
-        proof: &CoinProof,
-        header: &Header,
-        keys: &[(Epoch, DiceKey)],
-    ) -> Result<(), RequestError> {
-        if self.roll.as_ref().is_none_or(|roll| roll.view != proof.view) {
-            return Ok(());
-        }
-        // The chain accepted the proof, and only one key verifies it.
-        let coin = keys
-            .iter()
-            .rev()
-            .find_map(|(epoch, key)| proof.verify(key, header.network, *epoch).ok());
-        let coin = coin.ok_or_else(|| broken("a coin has no key"))?;
-        self.settle(Dice::from_bytes(coin.dice_bytes(self.id.0, self.round.0)), None)
-    }
-
-    /// Settles the roll in progress. `drawn` is the owner's deferred withdrawal, if it is known.
-    fn settle(&mut self, dice: Dice, drawn: Option<Chips>) -> Result<(), RequestError> {
+    /// Settles the roll in progress. `drawn` is the owner's deferred withdrawal.
+    fn settle(&mut self, dice: Dice, drawn: Chips) -> Result<(), RequestError> {
         let roll = self.roll.take().ok_or_else(|| broken("a settlement has no roll"))?;
         self.flush(Some(dice));
         let seven_out = self.hand.roll(dice).seven_out;
         self.round = self.round.next();
         self.move_chips(Op::Fund, roll.queued)?;
-        let drawn = drawn.unwrap_or_else(|| roll.asked.min(self.hand.table().drawable()));
         self.move_chips(Op::Draw, drawn)?;
         let table = self.hand.table();
         // No hand can begin with an empty bank.
@@ -340,11 +289,11 @@ mod tests {
     fn a_redraw_keeps_a_deferred_deposit() {
         let table = TableId(1);
         let mut script = Script::new(table, Rules::default(), Chips(1_000)).unwrap();
-        script.throw(View(1));
+        script.throw();
         let fund = Operation::Fund { table, amount: Chips(50) };
-        script.operation(Player([1; 32]), &fund, View(2)).unwrap();
-        script.throw(View(300));
-        script.settle(Dice::new(3, 4).unwrap(), None).unwrap();
+        script.operation(Player([1; 32]), &fund).unwrap();
+        script.throw();
+        script.settle(Dice::new(3, 4).unwrap(), Chips::ZERO).unwrap();
         assert_eq!(script.hand.table().bank(), Chips(1_050));
     }
 }
