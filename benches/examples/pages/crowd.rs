@@ -224,7 +224,7 @@ impl<'a> Crowd<'a> {
                     self.pages[index].0.handle(now, Happened::Sent { link });
                 }
                 PageOutput::Close { reason, .. } => bail!("page {index} closed its link: {reason}"),
-                PageOutput::Answer { answer, .. } => {
+                PageOutput::Response { response: answer, .. } => {
                     self.answers.insert(index, answer.map_err(|failure| anyhow!(failure.message))?);
                 }
                 PageOutput::Event(EventView::Settled { round, .. }) => {

@@ -33,7 +33,7 @@ pub const TICKET_NODES: usize = 3;
 
 const HTTPS_PORT: u16 = 443;
 const HTTP_PORT: u16 = 80;
-/// The first byte of a [`PageEndpoint::Door`].
+/// The first byte of a [`PageEndpoint::Gateway`].
 const GATEWAY: u8 = 0;
 /// The first byte of a [`PageEndpoint::Local`].
 const LOCAL: u8 = 1;
@@ -254,8 +254,7 @@ impl FromStr for IrohEndpoint {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PageEndpoint {
     /// Datagrams through a gateway.
-    #[doc(alias = "GatewayEndpoint")]
-    Door {
+    Gateway {
         /// The node's page key.
         key: RelayKey,
         /// The gateway. Its token is never encoded.
@@ -270,7 +269,7 @@ impl PageEndpoint {
     /// and UTF-8.
     pub fn to_endpoint(&self) -> Endpoint {
         let bytes = match self {
-            Self::Door { key, gateway } => keyed(&[GATEWAY], *key, gateway),
+            Self::Gateway { key, gateway } => keyed(&[GATEWAY], *key, gateway),
             Self::Local(address) => [&[LOCAL], address.as_bytes()].concat(),
         };
         Endpoint { transport: PAGE_TRANSPORT, bytes: bytes.into() }
@@ -280,7 +279,7 @@ impl PageEndpoint {
     pub fn from_endpoint(endpoint: &Endpoint) -> Option<Self> {
         match (endpoint.transport, endpoint.bytes.split_first()?) {
             (PAGE_TRANSPORT, (&GATEWAY, rest)) => {
-                unkeyed(rest).map(|(key, gateway)| Self::Door { key, gateway })
+                unkeyed(rest).map(|(key, gateway)| Self::Gateway { key, gateway })
             }
             (PAGE_TRANSPORT, (&LOCAL, rest)) => {
                 let address = str::from_utf8(rest).ok()?;
@@ -309,8 +308,8 @@ pub struct NodeKeys {
     /// The key that nodes dial.
     pub link: RelayKey,
     /// The key that pages dial, if the node admits pages.
-    #[doc(alias = "page_endpoint_key")]
-    pub door: Option<RelayKey>,
+    #[serde(rename = "door")]
+    pub page: Option<RelayKey>,
 }
 
 /// The part of a ticket that reaches nodes from anywhere. Each node is tried at each gateway.
@@ -392,14 +391,14 @@ mod tests {
         let secret: Gateway = format!("{}:65535?token=T", "a".repeat(HOST_BYTES)).parse().unwrap();
         let (key, gateway) = (RelayKey([7; 32]), secret.without_token());
         let iroh = IrohEndpoint { key, gateway: secret.clone() };
-        let page_endpoint = PageEndpoint::Door { key, gateway: secret }.to_endpoint();
+        let page_endpoint = PageEndpoint::Gateway { key, gateway: secret }.to_endpoint();
         assert!(iroh.to_endpoint().bytes.len().max(page_endpoint.bytes.len()) <= 128);
         let public = IrohEndpoint { key, gateway: gateway.clone() };
         assert_eq!(IrohEndpoint::from_endpoint(&iroh.to_endpoint()), Some(public.clone()));
         assert_eq!(iroh.to_string().parse(), Ok(public));
         assert_eq!(
             PageEndpoint::from_endpoint(&page_endpoint),
-            Some(PageEndpoint::Door { key, gateway })
+            Some(PageEndpoint::Gateway { key, gateway })
         );
         assert_eq!(IrohEndpoint::from_endpoint(&page_endpoint), None);
         let local = PageEndpoint::Local("192.0.2.1:7713".into());

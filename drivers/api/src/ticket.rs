@@ -347,7 +347,7 @@ mod tests {
     #[test]
     fn routes_can_be_added_to_every_kind_of_ticket() {
         let gateway = format!("{}:65535?token={}", "a".repeat(HOST_BYTES), "T".repeat(TOKEN_BYTES));
-        let node = NodeKeys { link: RelayKey([1; 32]), door: Some(RelayKey([2; 32])) };
+        let node = NodeKeys { link: RelayKey([1; 32]), page: Some(RelayKey([2; 32])) };
         let largest = Routes {
             gateways: List::new(vec![gateway.parse().unwrap(); TICKET_GATEWAYS]).unwrap(),
             nodes: List::new(vec![node; TICKET_NODES]).unwrap(),

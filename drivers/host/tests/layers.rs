@@ -52,7 +52,7 @@ const CLI: &str = "
     browser consistency exit outcome replay suspended
     output
     shell
-    environment events log_target measure sys";
+    environment events measure sys";
 
 /// The groups of `bitcraps -h`.
 const COMMANDS: &str = "

@@ -11,8 +11,7 @@ pub struct Keys {
     /// The key that nodes dial.
     pub link: SecretKey,
     /// The key that pages dial.
-    #[doc(alias = "page_endpoint_key")]
-    pub door: SecretKey,
+    pub page: SecretKey,
 }
 
 impl Keys {
@@ -24,7 +23,7 @@ impl Keys {
         };
         Self {
             link: derive("bitcraps iroh link key v1"),
-            door: derive("bitcraps iroh door key v1"),
+            page: derive("bitcraps iroh door key v1"),
         }
     }
 }
@@ -45,7 +44,7 @@ mod tests {
     fn keys_are_stable_and_differ_by_identity_network_and_purpose() {
         let keys = |(identity, network)| {
             let keys = Keys::derive(&Keypair::from_seed([identity; 32]), Hash([network; 32]));
-            [keys.link.public(), keys.door.public()]
+            [keys.link.public(), keys.page.public()]
         };
         let all: BTreeSet<_> =
             [(1, 1), (1, 1), (1, 2), (2, 1)].into_iter().flat_map(keys).collect();

@@ -63,7 +63,7 @@ pub(crate) async fn serve(
     key: SecretKey,
     limits: Limits,
 ) {
-    let page_key = PageEndpoint::Door { key: relay_key(key.public()), gateway: gateway.clone() };
+    let page_key = PageEndpoint::Gateway { key: relay_key(key.public()), gateway: gateway.clone() };
     links.reachable(page_key.to_endpoint());
     let (mut delay, mut orphans) = (MIN_RETRY_DELAY, Vec::new());
     let mut pause = Duration::ZERO;

@@ -76,8 +76,8 @@ impl Iroh {
         config: IrohConfig,
     ) -> io::Result<(Self, mpsc::Receiver<Stream>)> {
         let IrohConfig { client, keys, gateways, max_strangers, is_relay_only, pages } = config;
-        let page_key = pages.is_some().then(|| relay_key(keys.door.public()));
-        let own = NodeKeys { link: relay_key(keys.link.public()), door: page_key };
+        let page_key = pages.is_some().then(|| relay_key(keys.page.public()));
+        let own = NodeKeys { link: relay_key(keys.link.public()), page: page_key };
         links.gateways().start(own, &gateways);
         let (accepted, streams) = mpsc::channel(1);
         let (handshakes, connections) = (Pool::new(HANDSHAKES), Pool::new(max_strangers));
@@ -94,7 +94,7 @@ impl Iroh {
             let uplink = watch::Sender::new(Uplink { socket: Arc::new(socket), is_down: false });
             uplinks.push(uplink.subscribe());
             if let Some(limits) = pages.clone() {
-                let (links, client, key) = (links.clone(), client.clone(), keys.door.clone());
+                let (links, client, key) = (links.clone(), client.clone(), keys.page.clone());
                 tasks.spawn(pages::serve(links, client, gateway.clone(), key, limits));
             }
             let (client, links, acceptor) = (client.clone(), links.clone(), acceptor.clone());

@@ -311,5 +311,5 @@ fn keys_are_as_specified() {
 
     let keys = Keys::derive(&Keypair::from_seed(vector("seed0")), Hash(vector("network")));
     assert_eq!(keys.link.to_bytes(), vector("link_seed"));
-    assert_eq!(keys.door.to_bytes(), vector("page_seed"));
+    assert_eq!(keys.page.to_bytes(), vector("page_seed"));
 }

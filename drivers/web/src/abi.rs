@@ -182,10 +182,10 @@ pub extern "C" fn poll() -> u32 {
             (instance.link, instance.output) = (link, reason.into_bytes());
             return 2;
         }
-        PageOutput::Answer { question: request, answer: Ok(answer) } => {
+        PageOutput::Response { request_id: request, response: Ok(answer) } => {
             json!({ "question": request, "answer": answer })
         }
-        PageOutput::Answer { question: request, answer: Err(failure) } => {
+        PageOutput::Response { request_id: request, response: Err(failure) } => {
             json!({ "question": request, "failure": failure })
         }
         PageOutput::Event(event) => json!({ "event": event }),

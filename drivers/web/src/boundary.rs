@@ -60,13 +60,11 @@ pub enum PageOutput {
         reason: String,
     },
     /// Deliver the response to a request.
-    #[doc(alias = "Response")]
-    Answer {
+    Response {
         /// The request's id.
-        #[doc(alias = "request_id")]
-        question: u32,
+        request_id: u32,
         /// The response.
-        answer: Result<Value, RequestError>,
+        response: Result<Value, RequestError>,
     },
     /// Deliver an event, as in `GET /v1/events`.
     Event(EventView),

@@ -193,7 +193,7 @@ impl Page {
         self.run_until_idle();
     }
 
-    /// Starts a request. Its [`PageOutput::Answer`] carries `number`.
+    /// Starts a request. Its [`PageOutput::Response`] carries `number`.
     pub fn request(
         &mut self,
         now: Time,
@@ -399,7 +399,7 @@ impl Page {
         self.tasks.retain_mut(|(request, task)| match task.as_mut().poll(&mut context) {
             Poll::Pending => true,
             Poll::Ready(answer) => {
-                outputs.push_back(PageOutput::Answer { question: *request, answer });
+                outputs.push_back(PageOutput::Response { request_id: *request, response: answer });
                 false
             }
         });

@@ -22,7 +22,7 @@ const CHALLENGE_CONTEXT: &str = "iroh-relay handshake v1 challenge signature";
 pub(crate) fn describe(RoutedTicket { invitation, routes, .. }: &RoutedTicket) -> Value {
     let ticket = &invitation.ticket;
     let gateway = |it: &Gateway| json!({ "url": it.url(), "token": it.token() });
-    let node = |it: &NodeKeys| Some(json!({ "link": hex(&it.link.0), "door": hex(&it.door?.0) }));
+    let node = |it: &NodeKeys| Some(json!({ "link": hex(&it.link.0), "door": hex(&it.page?.0) }));
     json!({
         "server": {
             "network": ticket.network.to_string(),
@@ -39,7 +39,7 @@ pub(crate) fn routes(gateways: &[String], keys: &[[u8; 32]]) -> Result<Routes, R
     let gateways = gateways.iter().map(|it| it.parse().ok()).collect::<Option<Vec<Gateway>>>();
     let node = |[link, page_key]: &[[u8; 32]; 2]| NodeKeys {
         link: RelayKey(*link),
-        door: Some(RelayKey(*page_key)),
+        page: Some(RelayKey(*page_key)),
     };
     let nodes = List::new(keys.as_chunks().0.iter().map(node).collect()).ok();
     let routes = gateways.and_then(|it| List::new(it).ok()).zip(nodes);
@@ -52,7 +52,7 @@ pub(crate) fn directory(entries: &[(PeerId, Endpoint)]) -> Value {
     let entry = |(peer, endpoint): &(PeerId, Endpoint)| {
         let peer = peer.to_string();
         Some(match PageEndpoint::from_endpoint(endpoint)? {
-            PageEndpoint::Door { key, gateway } => {
+            PageEndpoint::Gateway { key, gateway } => {
                 json!({ "peer": peer, "door": hex(&key.0), "url": gateway.url() })
             }
             PageEndpoint::Local(address) => json!({ "peer": peer, "address": address }),

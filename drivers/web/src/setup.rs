@@ -32,8 +32,8 @@ pub struct Setup {
     /// The stored genesis, if any.
     pub genesis: Option<String>,
     /// The stored recent headers, if any.
-    #[doc(alias = "header_chain")]
-    pub trail: Option<String>,
+    #[serde(rename = "trail")]
+    pub header_chain: Option<String>,
     /// The stored keys of a private network, if any.
     pub keys: Option<String>,
     /// The server of the links that come up by [`Happened::Up`](crate::Happened::Up), as
@@ -120,7 +120,7 @@ impl Setup {
             name,
             work_bits,
             genesis,
-            header_chain: stored(self.trail),
+            header_chain: stored(self.header_chain),
             keys,
             endpoint: self.endpoint,
         })

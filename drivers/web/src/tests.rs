@@ -161,7 +161,7 @@ impl PageFixture {
                     self.link = None;
                     self.events.push_back(To::Node(Event::LinkDown { link }));
                 }
-                PageOutput::Answer { question: request, answer } => {
+                PageOutput::Response { request_id: request, response: answer } => {
                     self.answers.push((request, answer))
                 }
                 PageOutput::Event(event) => {
@@ -258,11 +258,11 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     let setup = Setup {
         kept_for: Some(ticket.network.to_string()),
         genesis: kept("genesis"),
-        trail: kept("trail"),
+        header_chain: kept("trail"),
         proof: fixture.kept.iter().find(|(of, _)| *of == "proof").unwrap().1.as_u64(),
         ..setup(&ticket)
     };
-    assert!(setup.genesis.is_some() && setup.trail.is_some());
+    assert!(setup.genesis.is_some() && setup.header_chain.is_some());
     let old = fixture.link.take().unwrap();
     fixture.net.deliver(0, Event::LinkDown { link: old });
     fixture.events.clear();

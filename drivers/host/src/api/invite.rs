@@ -165,10 +165,10 @@ fn routes(handle: &Handle, validators: &[Vec<Endpoint>]) -> Routes {
         let link = endpoints.iter().find_map(IrohEndpoint::from_endpoint)?.key;
         let page_key =
             endpoints.iter().filter_map(PageEndpoint::from_endpoint).find_map(|it| match it {
-                PageEndpoint::Door { key, .. } => Some(key),
+                PageEndpoint::Gateway { key, .. } => Some(key),
                 PageEndpoint::Local(_) => None,
             });
-        Some(NodeKeys { link, door: page_key })
+        Some(NodeKeys { link, page: page_key })
     };
     let nodes = [own].into_iter().chain(validators.iter().filter_map(keys)).take(TICKET_NODES);
     let gateways = handle.gateways().with_tokens().into_iter().take(TICKET_GATEWAYS);

@@ -11,7 +11,7 @@ pub struct Flag {
     pub value_name: Option<&'static str>,
     /// Whether the flag means `on` if its value is left out.
     pub is_value_optional: bool,
-    pub alias: Option<&'static str>,
+    pub visible_alias: Option<&'static str>,
     pub help: &'static str,
 }
 
@@ -28,8 +28,8 @@ impl Flag {
         Self { is_value_optional: true, ..self }
     }
 
-    pub(super) const fn alias(self, alias: &'static str) -> Self {
-        Self { alias: Some(alias), ..self }
+    pub(super) const fn visible_alias(self, alias: &'static str) -> Self {
+        Self { visible_alias: Some(alias), ..self }
     }
 
     pub(super) const fn help(self, help: &'static str) -> Self {

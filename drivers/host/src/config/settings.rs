@@ -129,7 +129,7 @@ settings! {
     /// Bootstrap peers, each `HOST:PORT` or `KEY@GATEWAY`. The node discovers further peers from
     /// these.
     peers: Vec<String> = list(parse::peers),
-    Flag::new("HOST:PORT").alias("peer").help(
+    Flag::new("HOST:PORT").visible_alias("peer").help(
         "Initial peers to connect to, comma-separated; with --via also KEY@GATEWAY, as their \
          `status` shows it [env: BITCRAPS_PEERS=]"
     );

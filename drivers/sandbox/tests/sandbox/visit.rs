@@ -300,7 +300,7 @@ impl Visit {
     }
 
     fn on_page_output(&mut self, output: bitcraps_web::PageOutput) {
-        use bitcraps_web::PageOutput::{Answer, Close, Send};
+        use bitcraps_web::PageOutput::{Close, Response, Send};
         let now = self.now;
         match output {
             Send { link, frame } => {
@@ -311,7 +311,7 @@ impl Visit {
                 self.links.remove(&link);
                 self.sandbox.handle(now, Input::Closed { link });
             }
-            Answer { question, answer } => drop(self.responses.insert(question, answer)),
+            Response { request_id, response } => drop(self.responses.insert(request_id, response)),
             _ => {}
         }
     }

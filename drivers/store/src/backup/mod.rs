@@ -105,11 +105,10 @@ pub struct Backup {
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// A file or store could not be read or written.
-    #[error("cannot {doing} {place}: {source}")]
+    #[error("cannot {doing} {location}: {source}")]
     Io {
         /// The path or address.
-        #[doc(alias = "location")]
-        place: String,
+        location: String,
         /// The operation that failed.
         doing: &'static str,
         /// The error.
@@ -172,10 +171,10 @@ fn renaming_hint(name: &str) -> &'static str {
 }
 
 impl BackupError {
-    /// Returns a function that wraps the error of an operation, such as `write`, at `place`.
-    pub fn io(place: &str, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
-        let place = place.to_owned();
-        move |source| Self::Io { place, doing, source }
+    /// Returns a function that wraps the error of an operation, such as `write`, at `location`.
+    pub fn io(location: &str, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
+        let location = location.to_owned();
+        move |source| Self::Io { location, doing, source }
     }
 
     /// Returns the name or the path of the file that it concerns.
@@ -185,7 +184,7 @@ impl BackupError {
             | Self::Foreign { name: file, .. }
             | Self::Damaged { name: file, .. }
             | Self::Missing { name: file, .. }
-            | Self::Io { place: file, .. } => Some(file),
+            | Self::Io { location: file, .. } => Some(file),
             Self::Journal(_) | Self::Exists { .. } => None,
         }
     }

@@ -49,25 +49,26 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
 pub(super) struct Bucket {
-    place: String,
+    location: String,
     prefix: Key,
     store: Arc<dyn ObjectStore>,
     part_bytes: usize,
 }
 
 impl Bucket {
-    /// Opens the folder `place`, with settings from the environment or the data directory.
-    pub(super) fn open(place: &str, data_dir: &Path) -> Result<Self, TargetError> {
-        let not_place = |reason: String| TargetError::NotPlace { place: place.to_owned(), reason };
-        let path = place.strip_prefix(S3_SCHEME).unwrap_or_default();
+    /// Opens the folder `location`, with settings from the environment or the data directory.
+    pub(super) fn open(location: &str, data_dir: &Path) -> Result<Self, TargetError> {
+        let invalid =
+            |reason: String| TargetError::InvalidLocation { location: location.to_owned(), reason };
+        let path = location.strip_prefix(S3_SCHEME).unwrap_or_default();
         let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
         if name.is_empty() {
-            return Err(not_place("the bucket name is missing".into()));
+            return Err(invalid("the bucket name is missing".into()));
         }
         let prefix = prefix.trim_end_matches('/');
-        let prefix = Key::parse(prefix).map_err(|error| not_place(error.to_string()))?;
+        let prefix = Key::parse(prefix).map_err(|error| invalid(error.to_string()))?;
         let loaded = Settings::load(data_dir, variable)?;
-        let keys = Credentials { place: place.to_owned(), data_dir: data_dir.to_owned() };
+        let keys = Credentials { location: location.to_owned(), data_dir: data_dir.to_owned() };
         keys.read()?;
         #[expect(
             deprecated,
@@ -101,9 +102,9 @@ impl Bucket {
             builder = builder.with_allow_http(endpoint.starts_with("http://"));
             builder = builder.with_endpoint(endpoint);
         }
-        let store = builder.build().map_err(|error| not_place(error.to_string()))?;
-        let place = place.trim_end_matches('/').to_owned();
-        Ok(Self { place, prefix, store: Arc::new(store), part_bytes: PART_BYTES })
+        let store = builder.build().map_err(|error| invalid(error.to_string()))?;
+        let location = location.trim_end_matches('/').to_owned();
+        Ok(Self { location, prefix, store: Arc::new(store), part_bytes: PART_BYTES })
     }
 
     fn key(&self, name: &str) -> Key {
@@ -111,7 +112,7 @@ impl Bucket {
     }
 
     fn at(&self, name: &str) -> String {
-        format!("{}/{name}", self.place)
+        format!("{}/{name}", self.location)
     }
 
     fn failed(&self, name: &str, doing: &'static str) -> impl FnOnce(Error) -> BackupError + use<> {
@@ -162,16 +163,16 @@ fn variable(name: &str) -> Option<String> {
 /// while a node runs for months.
 #[derive(Debug)]
 struct Credentials {
-    place: String,
+    location: String,
     data_dir: PathBuf,
 }
 
 impl Credentials {
     fn read(&self) -> Result<AwsCredential, TargetError> {
         let loaded = Settings::load(&self.data_dir, variable)?;
-        let (place, path) = (self.place.clone(), settings::path(&self.data_dir));
+        let (location, path) = (self.location.clone(), settings::path(&self.data_dir));
         let key = loaded.access_key_id.zip(loaded.secret_access_key);
-        let (key_id, secret_key) = key.ok_or(TargetError::NoKey { place, path })?;
+        let (key_id, secret_key) = key.ok_or(TargetError::NoKey { location, path })?;
         Ok(AwsCredential { key_id, secret_key, token: loaded.session_token })
     }
 }
@@ -232,7 +233,7 @@ fn part(folder: &Key, number: u32) -> Key {
 
 impl Target for Bucket {
     fn place(&self) -> String {
-        self.place.clone()
+        self.location.clone()
     }
 
     fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError> {

@@ -15,21 +15,18 @@ pub(crate) const OPEN_ADVICE: &str =
 pub enum TargetError {
     /// The location is in S3, but the crate was built without the `s3` feature.
     #[error(
-        "{place} is in an S3 bucket, but this build has no S3 support; reinstall with: {}",
+        "{location} is in an S3 bucket, but this build has no S3 support; reinstall with: {}",
         crate::features::install_command("s3")
     )]
     NotBuilt {
         /// The location.
-        #[doc(alias = "location")]
-        place: String,
+        location: String,
     },
     /// The string is not a valid S3 location.
-    #[error("{place} is not s3://BUCKET or s3://BUCKET/PREFIX: {reason}")]
-    #[doc(alias = "InvalidLocation")]
-    NotPlace {
+    #[error("{location} is not s3://BUCKET or s3://BUCKET/PREFIX: {reason}")]
+    InvalidLocation {
         /// The string.
-        #[doc(alias = "location")]
-        place: String,
+        location: String,
         /// The reason it is invalid.
         reason: String,
     },
@@ -55,14 +52,13 @@ pub enum TargetError {
     },
     /// No credentials are configured for the store.
     #[error(
-        "no credentials for {place}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write \
+        "no credentials for {location}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write \
          access-key-id and secret-access-key to {path} (mode 600)",
         path = .path.display()
     )]
     NoKey {
         /// The location.
-        #[doc(alias = "location")]
-        place: String,
+        location: String,
         /// The path of the credentials file.
         path: PathBuf,
     },
@@ -80,8 +76,8 @@ pub fn check(config: &Settings) -> Result<(), TargetError> {
     if config.isolated.value || config.is_backup_off() {
         return Ok(());
     }
-    if let Some(place) = &config.backup.value {
-        return open(place, &config.data_dir.value).map(drop);
+    if let Some(location) = &config.backup.value {
+        return open(location, &config.data_dir.value).map(drop);
     }
     match &config.backup_every.source {
         Source::Default => Ok(()),
@@ -90,18 +86,18 @@ pub fn check(config: &Settings) -> Result<(), TargetError> {
     }
 }
 
-/// Opens the backup location `place`, without contacting the store. S3 credentials come from the
+/// Opens the backup location `location`, without contacting the store. S3 credentials come from the
 /// environment or from `s3.toml` in `data_dir`.
-pub fn open(place: &str, data_dir: &Path) -> Result<Box<dyn Target>, TargetError> {
-    if !place.starts_with(S3_SCHEME) {
-        return Ok(Box::new(Directory::new(Path::new(place))));
+pub fn open(location: &str, data_dir: &Path) -> Result<Box<dyn Target>, TargetError> {
+    if !location.starts_with(S3_SCHEME) {
+        return Ok(Box::new(Directory::new(Path::new(location))));
     }
     #[cfg(feature = "s3")]
-    return Ok(Box::new(super::bucket::Bucket::open(place, data_dir)?));
+    return Ok(Box::new(super::bucket::Bucket::open(location, data_dir)?));
     #[cfg(not(feature = "s3"))]
     {
         // Only needed for S3 credentials.
         let _ = data_dir;
-        Err(TargetError::NotBuilt { place: place.to_owned() })
+        Err(TargetError::NotBuilt { location: location.to_owned() })
     }
 }

@@ -166,7 +166,7 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
 fn target(error: &TargetError) -> u8 {
     match error {
         TargetError::NotBuilt { .. }
-        | TargetError::NotPlace { .. }
+        | TargetError::InvalidLocation { .. }
         | TargetError::Settings { .. }
         | TargetError::NoKey { .. }
         | TargetError::Missing { .. } => USAGE,

@@ -21,7 +21,6 @@ mod exit;
 mod game;
 mod house_rules;
 mod keys;
-mod log_target;
 mod manual;
 mod measure;
 mod night;

@@ -265,7 +265,9 @@ impl Browser {
                         self.link = LinkId(link.0 + 1);
                         self.page.handle(self.now(), Happened::Up { link: self.link });
                     }
-                    PageOutput::Answer { question: request, answer } if request == self.number => {
+                    PageOutput::Response { request_id: request, response: answer }
+                        if request == self.number =>
+                    {
                         return answer.map_err(|failure| failure.message);
                     }
                     _ => {}

@@ -64,7 +64,7 @@ impl PageFixture {
     fn ask_locally(&mut self, request: Value) -> Value {
         self.page.request(self.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
         let outputs: Vec<_> = std::iter::from_fn(|| self.page.poll_output()).collect();
-        let [PageOutput::Answer { answer: Ok(answer), .. }] = &outputs[..] else {
+        let [PageOutput::Response { response: Ok(answer), .. }] = &outputs[..] else {
             panic!("{outputs:?}")
         };
         answer.clone()

@@ -14,8 +14,8 @@ const NAME: &str = "10-0-7.backup";
 
 fn bucket() -> Bucket {
     let store = Arc::new(InMemory::new());
-    let (place, prefix) = ("s3://bucket/prefix".to_owned(), Key::from("prefix"));
-    Bucket { place, prefix, store, part_bytes: 100 }
+    let (location, prefix) = ("s3://bucket/prefix".to_owned(), Key::from("prefix"));
+    Bucket { location, prefix, store, part_bytes: 100 }
 }
 
 fn header(created: u64) -> Header {

@@ -59,7 +59,7 @@ impl FromArgMatches for NodeFlags {
 }
 
 fn argument(name: &'static str, long: &'static str, flag: &Flag) -> Arg {
-    let argument = Arg::new(name).long(long).aliases(flag.alias).help(flag.help);
+    let argument = Arg::new(name).long(long).visible_aliases(flag.visible_alias).help(flag.help);
     let Some(value_name) = flag.value_name else { return argument.action(ArgAction::SetTrue) };
     let argument = argument.value_name(value_name);
     if RawSettings::is_list(name) {

@@ -19,7 +19,6 @@ use self::humans::Humans;
 use super::environment::entropy;
 use super::events::non_table_event;
 use super::game::tournament::line;
-use super::log_target;
 use super::measure::Shared;
 use super::which_table::find;
 
@@ -214,7 +213,7 @@ impl Bot {
             Err(ClientError::Refused(failure))
                 if matches!(failure.code, Code::Refused | Code::Failed | Code::Busy) =>
             {
-                tracing::debug!(target: log_target::BOT, %failure, "a bot's action was rejected");
+                tracing::debug!(%failure, "a bot's action was rejected");
                 self.measurements.lock().refusals += 1;
                 Ok(false)
             }

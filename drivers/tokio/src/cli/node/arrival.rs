@@ -11,7 +11,6 @@ use bitcraps_tokio_node::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::cli::log_target;
 use crate::cli::output::{Output, aside, labels, plain};
 
 /// The interval for checking whether the account exists, or the link has been renewed.
@@ -95,7 +94,7 @@ impl Arrival {
             _ => report.to_string(),
         };
         if let Err(error) = self.output.answer(&json!({ "game": report }), words) {
-            tracing::debug!(target: log_target::ARRIVAL, %error, "cannot write to standard output");
+            tracing::debug!(%error, "cannot write to standard output");
         }
         if state.is_member() && !self.output.json && self.name.is_none() && self.is_unnamed().await
         {

@@ -31,11 +31,11 @@ use tokio::time::timeout;
 
 use self::arrival::Arrival;
 use super::exit::Stopped;
+use super::keys;
 use super::output::names::short;
 use super::output::{Output, abstention, aside, quantity};
 use super::restore::{advice, backup_wait};
 use super::sys::{Signals, supervisor};
-use super::{keys, log_target};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -235,7 +235,7 @@ async fn take_chips(running: &Running, output: Output) {
         Err(error) => output.words(&format!("cannot redeem the ticket's chips: {error}")),
     };
     if let Err(error) = printed {
-        tracing::debug!(target: log_target::NODE, %error, "cannot write to standard output");
+        tracing::debug!(%error, "cannot write to standard output");
     }
 }
 

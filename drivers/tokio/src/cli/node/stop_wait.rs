@@ -15,7 +15,6 @@ use tokio::signal::ctrl_c;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
-use crate::cli::log_target;
 use crate::cli::output::aside;
 
 /// The limits for the queries behind the warnings of a stopping node.
@@ -84,7 +83,6 @@ async fn expiry(handle: &Handle, limits: Limits) -> Activity {
     // A task would find the runtime's threads busy with waking it.
     if let Err(error) = thread::Builder::new().name("bitcraps-stop".to_owned()).spawn(watch) {
         tracing::warn!(
-            target: log_target::STOP_WAIT,
             %error,
             "cannot start a thread; raise the process limit"
         );

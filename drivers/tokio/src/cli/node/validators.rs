@@ -12,7 +12,6 @@ use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio_node::runtime::Running;
 
 use crate::cli::exit::Usage;
-use crate::cli::log_target;
 use crate::cli::output::names::short;
 use crate::cli::output::{Output, absence, aside, labels};
 
@@ -186,6 +185,6 @@ fn say(output: Output, text: &str) {
     if output.json {
         aside(text);
     } else if let Err(error) = output.words(text) {
-        tracing::debug!(target: log_target::VALIDATORS, %error, "cannot write to standard output");
+        tracing::debug!(%error, "cannot write to standard output");
     }
 }

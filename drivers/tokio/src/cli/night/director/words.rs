@@ -4,7 +4,6 @@ use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_protocol::night::director::ChoiceError;
 use bitcraps_protocol::night::host::News;
 
-use crate::cli::log_target::DIRECTOR;
 use crate::cli::output::hosting::LOBBY;
 use crate::cli::output::{aside, grouped, quantity};
 
@@ -59,14 +58,14 @@ pub(super) fn tell(news: News) {
             aside("warning: a player lacks equal chips until you can pay; `table draw` frees some");
         }
         News::Lobby(true) => {
-            tracing::info!(target: DIRECTOR, "the night is {LOBBY}: `bitcraps game start`")
+            tracing::info!("the night is {LOBBY}: `bitcraps game start`")
         }
-        News::Lobby(false) => tracing::info!(target: DIRECTOR, "the night has left the lobby"),
+        News::Lobby(false) => tracing::info!("the night has left the lobby"),
         News::FreeingSeat(player) => {
-            tracing::info!(target: DIRECTOR, %player, "freeing the seat of a player")
+            tracing::info!(%player, "freeing the seat of a player")
         }
         News::RestartingBetting => {
-            tracing::info!(target: DIRECTOR, "restarting the betting time for a player's first stake");
+            tracing::info!("restarting the betting time for a player's first stake");
         }
     }
 }

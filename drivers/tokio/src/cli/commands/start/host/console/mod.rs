@@ -88,7 +88,7 @@ enum Command {
     /// Show the state of the node and the network
     Status,
     /// Stop hosting; all chips are kept
-    #[command(aliases = ["exit", "stop"])]
+    #[command(visible_aliases = ["exit", "stop"])]
     Quit,
 }
 
