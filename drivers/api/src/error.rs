@@ -10,7 +10,7 @@ use bitcraps_protocol::event::CommandError;
 use bitcraps_protocol::keyring::RotationError;
 use bitcraps_protocol::light::Unavailable;
 use bitcraps_protocol::node::{QueryError, SubmitError};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::{Cause, CauseCode};
 
@@ -21,7 +21,7 @@ pub(crate) const NETWORK_BUSY: &str =
 pub(crate) const RETRY_AFTER_MS: u64 = 1000;
 
 /// An API error. Its `effect` says whether the request may take effect all the same.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 // Generated clients know the schema by this name.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Failure"))]
@@ -113,8 +113,7 @@ impl RequestError {
         self.retry_after_ms.map(Duration::from_millis)
     }
 
-    /// Returns whether the request can have had an effect. Nodes before 0.7.0 do not say, so the
-    /// effect of their errors is unknown.
+    /// Returns whether the request can have had an effect.
     pub fn effect(&self) -> Effect {
         self.effect
     }
@@ -162,27 +161,6 @@ impl From<&Rejection> for Effect {
     /// A node that has skipped blocks may find a nonce used without knowing by which transaction.
     fn from(rejection: &Rejection) -> Self {
         if matches!(rejection, Rejection::NonceUsed { .. }) { Self::Unknown } else { Self::None }
-    }
-}
-
-impl<'de> Deserialize<'de> for RequestError {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        struct Received {
-            code: Code,
-            message: String,
-            cause: Option<Cause>,
-            retry_after_ms: Option<u64>,
-            effect: Option<Effect>,
-            id: Option<Box<str>>,
-        }
-        let Received { code, message, cause, retry_after_ms, effect, id } =
-            Received::deserialize(deserializer)?;
-        let cause = cause.unwrap_or_else(|| CauseCode::UNKNOWN.into());
-        let error = Self::of(code, cause, message);
-        // A node that sends the effect omits the hint on purpose.
-        let retry_after_ms = retry_after_ms.or(error.retry_after_ms.filter(|_| effect.is_none()));
-        Ok(Self { retry_after_ms, effect: effect.unwrap_or(Effect::Unknown), id, ..error })
     }
 }
 
@@ -277,10 +255,10 @@ mod tests {
     }
 
     #[test]
-    fn missing_or_unfamiliar_effect_is_unknown() {
-        let mut sent = json!({ "code": "refused", "message": "no" });
-        assert_eq!(RequestError::deserialize(&sent).unwrap().effect(), Effect::Unknown);
-        sent["effect"] = "partial".into();
+    fn unfamiliar_effect_is_unknown() {
+        let cause = json!({ "code": "halted" });
+        let sent =
+            json!({ "code": "refused", "message": "no", "cause": cause, "effect": "partial" });
         assert_eq!(RequestError::deserialize(&sent).unwrap().effect(), Effect::Unknown);
     }
 

@@ -43,7 +43,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
 pub use self::error::ClientError;
-use self::error::{broken, failure};
+use self::error::{broken, failure, unreadable};
 pub use self::streams::{Events, Lines};
 
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
@@ -404,7 +404,7 @@ impl Client {
             let answer = timeout(time_limit, exchange()).await;
             let delay = match answer.map_err(|_| ClientError::Broken("timed out".into()))? {
                 Err(ClientError::Refused(why)) if retries > 0 => why.retry_after().ok_or(why)?,
-                answer => return serde_json::from_slice(&answer?).map_err(broken),
+                answer => return serde_json::from_slice(&answer?).map_err(unreadable),
             };
             retries -= 1;
             sleep(delay).await;

@@ -69,12 +69,12 @@ test('the page and the terminal count down the wait for a silent validator, and 
     }
   }
 
-  // Release 0.5.0 does not know the request.
+  // A proxy in front of the node may not pass the request on.
   let requests = 0;
   await page.route('**/keys', (route) => {
     if (route.request().postDataJSON().type !== 'dice_wait') return route.continue();
     requests += 1;
-    return route.continue({ postData: '{"type":"unknown"}' });
+    return route.fulfill({ status: 404, body: 'not found' });
   });
   await page.locator('#banner:not([data-countdown])', { hasText: 'The roll is late.' }).waitFor();
   await shoot(page, 'dice-late');

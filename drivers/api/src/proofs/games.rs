@@ -92,7 +92,7 @@ where
     F: Future<Output = Result<Proven, RequestError>>,
 {
     let (header, table) = table_entry(&prove, id).await?;
-    // Older nodes cannot decode a request for a game.
+    // Only a hosted table can have a game.
     if !table.table.is_hosted() {
         return Ok(None);
     }

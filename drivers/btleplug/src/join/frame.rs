@@ -1,4 +1,4 @@
-//! The frames of an exchange. Releases up to 0.5.0 ignore them.
+//! The frames of an exchange.
 //!
 //! ```text
 //! frame = 0 ‖ 3 ‖ session ‖ index ‖ 11 bytes               a part of the guest's request

@@ -90,7 +90,7 @@ pub enum JoinError {
     Unreachable(String),
     /// A node has not completed the exchange.
     #[error(
-        "the node in Bluetooth range does not answer. It needs release 0.6.0 or later; if it has \
+        "the node in Bluetooth range does not answer. It needs release 0.8.0 or later; if it has \
          that, move closer and try again"
     )]
     NoAnswer,

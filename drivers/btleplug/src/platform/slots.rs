@@ -2,8 +2,8 @@
 //!
 //! BlueZ sends a notification to all subscribers of a characteristic. A peripheral therefore offers
 //! several, called slots. A central reads the number of a free one from slot 0, subscribes to it,
-//! and writes to it. The peripheral responds on the slot that a device wrote to last. Centrals up
-//! to release 0.5.0 all use slot 0. Sharing a slot only costs copies, since frames name their link.
+//! and writes to it. The peripheral responds on the slot that a device wrote to last. Sharing
+//! a slot only costs copies, since frames name their link.
 //!
 //! BlueZ's sockets per subscriber (`AcquireNotify`) are no alternative. They need version 5.76, and
 //! in 5.87 a device that disconnects closes the oldest socket, whoever owns it (`clear_ccc_state`
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::radio::Device;
 
-/// The slot that every release offers and can use.
+/// The slot from which a central reads the number of its own.
 pub(crate) const SHARED: u8 = 0;
 /// The number of further slots: for six inbound links, and two guests who are joining.
 pub(crate) const EXCLUSIVE: u8 = 8;

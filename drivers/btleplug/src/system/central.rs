@@ -214,12 +214,11 @@ fn find(device: &Peripheral, uuid: Uuid) -> Option<Characteristic> {
     device.characteristics().into_iter().find(|it| it.uuid == uuid && it.service_uuid == SERVICE)
 }
 
-/// Asks for a characteristic that no other central uses. Releases up to 0.5.0 have only the shared
-/// one.
+/// Asks for a characteristic that no other central uses.
 async fn request_slot(device: &Peripheral) -> Result<Characteristic, String> {
     let shared = find(device, FRAMES).ok_or("the service is missing")?;
     if !shared.properties.contains(CharPropFlags::READ) {
-        return Ok(shared);
+        return Err("it runs a release before 0.8.0; upgrade it".into());
     }
     let response = device.read(&shared).await.map_err(|error| error.to_string())?;
     let slot = *response.first().ok_or("the response is empty")?;

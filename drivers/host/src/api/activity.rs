@@ -1,5 +1,4 @@
-//! `GET /v1/activity`: the events at hosted tables and in games. They have a route of their own
-//! because released clients of `GET /v1/events` reject unknown event types.
+//! `GET /v1/activity`: the events at hosted tables and in games.
 
 use bitcraps_api::RequestError;
 use bitcraps_store::history::{Activity, ActivityKind};

@@ -17,8 +17,7 @@ use crate::runtime::pending_writes::PendingWrites;
 const FILE: &str = "known-validators";
 /// The maximum number of stored validators; the rest are discovered through them.
 const MAX_VALIDATORS: usize = 16;
-/// The maximum number of addresses of each. At 152 bytes, the file stays below the 16 KiB that
-/// 0.5.0 reads.
+/// The maximum number of addresses of each. At 152 bytes, the file stays below 16 KiB.
 const MAX_ADDRESSES: usize = 6;
 
 /// The content of the file: one line per validator, with its key and its addresses.

@@ -530,8 +530,7 @@ impl Journal {
 
     /// Continues in a new segment. All records must be durable.
     fn begin_segment(&mut self) -> Result<(), JournalError> {
-        // The last mark is not durable yet. Releases up to 0.6.0 take a torn one for damage once the
-        // segment has a successor.
+        // The last mark is not durable yet. Only the newest segment should have a torn end.
         self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))?;
         let header = Header {
             version: self.header.version.max(format::VERSION),

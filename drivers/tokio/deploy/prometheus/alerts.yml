@@ -93,10 +93,9 @@ groups:
           next: "`bitcraps status` says how far the making of the key is."
 
       - alert: BitcrapsViewsFail
-        # Nodes before 0.6.0 have only the view's number, which can jump.
         expr: >
           increase(bitcraps_consensus_failures_total[10m])
-          > 0.4 * (increase(bitcraps_views_entered_total[10m]) or delta(bitcraps_view[10m])) > 10
+          > 0.4 * increase(bitcraps_views_entered_total[10m]) > 10
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -169,16 +169,6 @@ tests:
         exp_samples:
           - { labels: '{alertname="BitcrapsViewsFail", instance="a"}', value: 1 }
 
-  - name: most views fail at a node without the counter of entered views
-    interval: 1m
-    input_series:
-      - { series: 'bitcraps_view{instance="a"}', values: "0+60x40" }
-      - { series: 'bitcraps_consensus_failures_total{instance="a"}', values: "0+40x40" }
-    promql_expr_test:
-      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 30m
-        exp_samples: [{ labels: '{alertname="BitcrapsViewsFail"}', value: 1 }]
-
   - name: a validator contradicts itself
     interval: 1m
     input_series:

@@ -68,8 +68,15 @@ struct AfterSubmission(String);
 pub(super) fn failure(answer: &[u8]) -> ClientError {
     match serde_json::from_slice::<ErrorBody>(answer) {
         Ok(body) => ClientError::Refused(body.error),
-        Err(error) => broken(error),
+        Err(error) => unreadable(error),
     }
+}
+
+/// Returns the error for a response that lacks what every supported node sends.
+pub(super) fn unreadable(cause: impl std::fmt::Display) -> ClientError {
+    broken(format_args!(
+        "{cause}; if the node runs a release before 0.8.0, upgrade it and start it again"
+    ))
 }
 
 pub(super) fn broken(error: impl std::fmt::Display) -> ClientError {

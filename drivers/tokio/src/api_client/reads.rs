@@ -2,11 +2,11 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_host::api::{ApiRequest, BlockStamp, Consistency};
 use hyper::{Method, Response, StatusCode};
 
-use super::Client;
+use super::error::unreadable;
+use super::{Client, ClientError};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reads {
@@ -20,8 +20,8 @@ impl Client {
         self.reads.demand
     }
 
-    /// Returns a client whose reads of the chain meet `demand` or fail, as they do on nodes before
-    /// 0.7.0. It has its own [`newest_block`](Self::newest_block).
+    /// Returns a client whose reads of the chain meet `demand` or fail. It has its own
+    /// [`newest_block`](Self::newest_block).
     #[must_use]
     pub fn with_consistency(&self, demand: Consistency) -> Self {
         Self { reads: Reads { demand, newest: Arc::default() }, ..self.clone() }
@@ -34,7 +34,7 @@ impl Client {
     }
 
     /// Returns the highest block that a read of this client or its clones has shown, with its age at
-    /// that time. Nodes before 0.7.0 name none.
+    /// that time.
     pub fn newest_block(&self) -> Option<BlockStamp> {
         *self.reads.newest.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -54,13 +54,11 @@ impl Reads {
         &self,
         response: &Response<B>,
         has_demand: bool,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), ClientError> {
         let block = BlockStamp::from_headers(|name| response.headers().get(name)?.to_str().ok());
         let shows_state = matches!(response.status(), StatusCode::OK | StatusCode::NOT_FOUND);
         if has_demand && self.demand.needs_block() && shows_state && block.is_none() {
-            let message = "the node supports neither fresh reads nor a minimum height: restart it \
-                           with release 0.7.0 or later";
-            return Err(RequestError::new(Code::Refused, CauseCode::INVALID_REQUEST, message));
+            return Err(unreadable("the response names no block"));
         }
         let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
         *newest = newest.iter().copied().chain(block).max_by_key(|it| it.height);

@@ -118,18 +118,7 @@ pub(super) async fn look_up(client: &Client, id: &str) -> Result<PlayedView, Cli
 /// Adds advice to the error of a payment, if it may have been made.
 pub(super) fn explain(error: ClientError) -> ClientError {
     let id = open_id(&error);
-    if is_open(&error) { not_known(error, id.as_deref()) } else { error }
-}
-
-/// Whether `error` leaves a request's outcome open. Nodes before 0.7.0 send no effect, and their
-/// ordinary refusals stay plain.
-pub(super) fn is_open(error: &ClientError) -> bool {
-    let is_refusal = |it: &RequestError| {
-        it.id().is_none()
-            && !it.cause.is(CauseCode::NONCE_USED)
-            && !matches!(it.code, Code::Halted | Code::Unreachable)
-    };
-    error.effect() != Effect::None && !matches!(error, ClientError::Refused(it) if is_refusal(it))
+    if error.effect() == Effect::None { error } else { not_known(error, id.as_deref()) }
 }
 
 /// Returns the transaction whose outcome `error` leaves open.

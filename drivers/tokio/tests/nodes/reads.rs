@@ -210,7 +210,7 @@ async fn fresh_read_does_not_overtake_a_roll_that_waits_for_other_players() {
 }
 
 #[tokio::test]
-async fn client_notices_an_older_node_that_ignores_its_demand() {
+async fn client_asks_to_upgrade_a_node_that_ignores_its_demand() {
     let directory = tempfile::tempdir().unwrap();
     let listener = UnixListener::bind(directory.path().join("api.sock")).unwrap();
     tokio::spawn(async move {
@@ -224,6 +224,8 @@ async fn client_notices_an_older_node_that_ignores_its_demand() {
     let client = Client::new(directory.path());
     assert_eq!((client.tables().await.unwrap(), client.newest_block()), (vec![], None));
     let fresh = client.with_consistency(Consistency::FRESH);
-    assert!(has_cause(fresh.tables().await, CauseCode::INVALID_REQUEST));
+    let advice = "request to the node failed: the response names no block; if the node runs a \
+                  release before 0.8.0, upgrade it and start it again";
+    assert_eq!(fresh.tables().await.unwrap_err().to_string(), advice);
     assert_eq!(fresh.diagnostics().await.unwrap(), []);
 }

@@ -139,7 +139,7 @@ export class Links {
   }
 
   /**
-   * Sends a heartbeat to a tournament's host. Older nodes would close the link for it.
+   * Sends a heartbeat to a tournament's host.
    *
    * @param {string} host
    * @param {boolean} isDue Otherwise, only a link that has had none gets it.

@@ -3,7 +3,7 @@
  * Says what the dice are waiting for while no table can roll.
  *
  * The wait is the validators' policy and has no proof, so the page asks a full node. The answer only selects a sentence,
- * and never disables a control. Without one, as from release 0.5.0, the page can only say that a roll is late.
+ * and never disables a control. Without one, the page can only say that a roll is late.
  *
  * @module
  */
@@ -77,7 +77,7 @@ export class DiceWait {
       };
     } catch (error) {
       this.#hint = null;
-      if (hasCode(error, 'bad_request', 'unsupported')) return;
+      if (hasCode(error, 'unsupported')) return;
     }
     this.#askAt = performance.now() + POLL_MS;
   }

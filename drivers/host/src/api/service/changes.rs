@@ -94,7 +94,7 @@ impl Service {
 
     async fn upgrade(&self, timeout: Timeout<'_>) -> Result<Pending, RequestError> {
         let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
-        // In release 0.2.0, the request succeeds on any node of a network with rules 2.
+        // A node without a vote has nothing to request, so its request succeeds.
         let has_no_vote = |node: &Node| {
             node.state()
                 .reconfiguration()

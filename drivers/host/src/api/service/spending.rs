@@ -50,7 +50,7 @@ impl Service {
         };
         let id = match self.submitter.submit(key, prepare).await {
             Ok(accepted) => accepted.id,
-            // Clients of earlier releases repeat such a request whatever its effect.
+            // Many HTTP clients repeat such a request whatever its effect.
             Err(error) if is_overload(&error) => {
                 let pending =
                     pending_id(&error).filter(|id| self.hub.outcome(*id) != Outcome::Unknown);

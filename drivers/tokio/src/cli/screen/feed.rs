@@ -5,7 +5,9 @@ mod stop;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_api::{ChatRequest, Code, EventView, OperationRequest, PlayerView, TableSummary};
+use bitcraps_api::{
+    ChatRequest, Code, Effect, EventView, OperationRequest, PlayerView, TableSummary,
+};
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
@@ -19,7 +21,7 @@ use super::model::{Game, Progress};
 use crate::cli::events::non_table_event;
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::game::unseat::skip_shooter;
-use crate::cli::outcome::{OnDoubt, is_open, send, wait_until_final};
+use crate::cli::outcome::{OnDoubt, send, wait_until_final};
 use crate::cli::output::{absence, dice_wait, seat, words};
 use crate::cli::suspended::Suspended;
 
@@ -262,7 +264,7 @@ impl Submitter {
                         Err(error) => Err(error),
                     };
                     report(match outcome {
-                        Err(error) if is_open(&error) => Progress::Unknown,
+                        Err(error) if error.effect() != Effect::None => Progress::Unknown,
                         outcome => Progress::Done(outcome.map_err(|error| error.to_string())),
                     });
                 });

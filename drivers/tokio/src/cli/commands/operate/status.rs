@@ -47,7 +47,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     };
     let changes = validators::try_changes(&session.client).await;
     let changes = changes.as_ref();
-    // Relays and older releases have none.
+    // Relays have none.
     let diagnostics = session.client.diagnostics().await.unwrap_or_default();
     let warnings = advice::reminders(&DataDir::new(session.client.data_dir()));
     let view = View {

@@ -53,10 +53,6 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             return plan::change(session, NightRequest::SetBots { count }).await;
         }
         Game::Start => return plan::change(session, NightRequest::Start {}).await,
-        // A running host of release 0.5.0 knows only this request.
-        Game::Again { lobby: false, equal_chips: false } => {
-            return plan::change(session, NightRequest::PlayAgain {}).await;
-        }
         Game::Again { lobby, equal_chips } => {
             return plan::change(session, NightRequest::Rematch { lobby, equal_chips }).await;
         }

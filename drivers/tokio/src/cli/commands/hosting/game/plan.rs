@@ -15,7 +15,7 @@ const REMATCH_ATTEMPTS: u32 = 6;
 
 /// Sends a request to the running `host`.
 pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::Result<()> {
-    let settings = if matches!(request, NightRequest::PlayAgain {} | NightRequest::Rematch { .. }) {
+    let settings = if matches!(request, NightRequest::Rematch { .. }) {
         rematch(&session.client, request).await?
     } else {
         session.client.change_night(request).await?

@@ -32,7 +32,7 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         checks.push(match reason.part.as_str() {
             // The operator has asked for it.
             "isolation" => check("isolation", Ok(format!("{state}; {}", reason.next))),
-            // These resume by themselves, and leave the exit code as it was up to 0.6.0.
+            // These resume by themselves, so they do not change the exit code.
             part @ ("history" | "state-files") => {
                 check(part, Ok(format!("warning: {state}\n{}", reason.next)))
             }
