@@ -1,7 +1,8 @@
 //! The files with the ACME account key and the certificate. Both can be replaced, so a file that
 //! cannot be read or written only causes a warning.
 //!
-//! Names and contents are those of the ACME library's `DirCache`, which earlier versions used.
+//! Names and contents are those of the ACME library's `DirCache`, as stored by earlier
+//! releases.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};

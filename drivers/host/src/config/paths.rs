@@ -16,8 +16,8 @@ const GAME_INTERVAL: Duration = Duration::from_mins(5);
 const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
 /// Their opposites, which do not say where.
 const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
-/// The words that say when to back up, instead of where. `hourly` is not one: it was stored by
-/// 0.1.0 as a directory, whose backups are indeed hourly.
+/// The words that say when to back up, instead of where. `hourly` is not one: it was
+/// stored by 0.1.0 as a directory, whose backups are indeed hourly.
 const SCHEDULES: [&str; 6] = ["auto", "daily", "nightly", "weekly", "monthly", "never"];
 /// Plain and typographic quotation marks.
 const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];

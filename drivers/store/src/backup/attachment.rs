@@ -1,7 +1,7 @@
 //! The files of a data directory that a backup holds besides the chain, such as a private network's
 //! keys. The [`layout`] says which files these are.
 //!
-//! Releases 0.5.0 to 0.8.0 stored them beside the backup:
+//! Those stored by 0.5.0 to 0.8.0 are beside the backup:
 //!
 //! ```text
 //! file    magic 8 · a backup's header, with its own salt
@@ -25,7 +25,7 @@ use crate::data_dir::layout;
 pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::journal::Origin;
 
-/// The file name suffix of the attachments of releases 0.5.0 to 0.8.0.
+/// The file name suffix of the attachments stored by 0.5.0 to 0.8.0.
 #[doc(hidden)]
 pub const ATTACHMENT_EXTENSION: &str = ".files";
 pub(super) const MAGIC: &[u8; 8] = b"BITCRFIL";

@@ -1,4 +1,4 @@
-//! Writes backups as releases 0.5.0 to 0.8.0 did, for tests: each continues the latest one, and has
+//! Writes backups as stored by 0.5.0 to 0.8.0, for tests: each continues the latest one, and has
 //! its attachment beside it.
 
 use std::cell::Cell;

@@ -6,9 +6,9 @@
 //!         · serial number 4 · branch 4 · flags 1
 //! ```
 //!
-//! Up to 0.8.0, `TAGS` had only the first four fields, with the header in the first; up to 0.3.0, it
-//! was 8 random digits. Names are not authenticated; reading compares the tags of the blocks with the
-//! content.
+//! In names stored by 0.4.0 to 0.8.0, `TAGS` has only the first four fields, with the header in the
+//! first; in those stored by 0.3.0 and earlier, it is 8 random digits. Names are not authenticated;
+//! reading compares the tags of the blocks with the content.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::wire::{Hash, Hasher};

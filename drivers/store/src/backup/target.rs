@@ -50,7 +50,7 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Removes one of the [`leftovers`](Self::leftovers).
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError>;
 
-    /// Reads the attachment that releases 0.5.0 to 0.8.0 have stored beside the backup `name`.
+    /// Reads the attachment stored by 0.5.0 to 0.8.0 beside the backup `name`.
     fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
         let _ = name;
         Ok(None)

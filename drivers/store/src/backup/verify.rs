@@ -102,7 +102,7 @@ pub fn verify(
 }
 
 /// Reads `file`, and fails if any byte has changed. Without a `keypair`, it compares the checksum in
-/// the name; a name of 0.3.0 or earlier has none, and passes.
+/// the name; a name stored by 0.3.0 or earlier has none, and passes.
 pub fn check(
     target: &dyn Target,
     file: &Backup,

@@ -55,13 +55,14 @@ pub(super) const SEATS: TableDefinition<'_, (u32, u32), u64> = TableDefinition::
 pub(super) const ROLLS: TableDefinition<'_, (u32, u64), u64> = TableDefinition::new("rolls");
 /// The positions in the journal at which a replay can begin, by height.
 pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::new("checkpoints");
-/// A block's time and its [`Activity`](super::Activity), by height. Files of 0.2.0 and earlier lack
-/// this table, and their blocks have no such events.
+/// A block's time and its [`Activity`](super::Activity), by height. Files stored by 0.2.0 and
+/// earlier lack this table, and their blocks have no such events.
 pub(super) const ACTIVITY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("activity");
-/// The [`fingerprint`] and time of each indexed block, by height. Files up to 0.3.0 lack them.
+/// The [`fingerprint`] and time of each indexed block, by height. Files stored by 0.3.0 and
+/// earlier lack them.
 pub(super) const BLOCKS: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("blocks");
-/// The [transactions](super::transactions) of each block that has any, by height. Blocks that a
-/// release up to 0.6.0 indexed have no row.
+/// The [transactions](super::transactions) of each block that has any, by height. Blocks
+/// stored by 0.6.0 and earlier have no row.
 pub(super) const TRANSACTIONS: TableDefinition<'_, u64, &[u8]> =
     TableDefinition::new("transactions");
 

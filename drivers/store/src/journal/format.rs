@@ -312,8 +312,9 @@ impl Reader {
         Ok(found)
     }
 
-    /// Returns whether the rest is the segment's last mark, cut short or with zeros. Releases up to
-    /// 0.6.0 did not sync it. No record is missing if the next segment starts with the next position.
+    /// Returns whether the rest is the segment's last mark, cut short or with zeros. A mark
+    /// stored by 0.6.0 or earlier was not synced. No record is missing if the next segment starts
+    /// with the next position.
     fn is_at_torn_mark(&self) -> io::Result<bool> {
         let Some((next, directory)) = self.after_record.zip(self.path.parent()) else {
             return Ok(false);

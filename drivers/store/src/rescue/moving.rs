@@ -27,9 +27,9 @@ const STAGING: &str = "move.unfinished";
 /// Starts the content of the marker `moved` during an import. The backup's name follows.
 const IMPORTING: &str = "importing ";
 const FORMAT: &str = "bitcraps-game-3";
-/// The format of releases up to 0.8.0, whose first file is empty up to 0.5.0.
+/// The format stored by 0.8.0 and earlier, whose first file is empty if stored by 0.5.0 or earlier.
 const PLAIN_FORMAT: &str = "bitcraps-game-1";
-/// The format in which releases 0.6.0 to 0.8.0 encrypted the secrets.
+/// The format with encrypted secrets, as stored by 0.6.0 to 0.8.0.
 const SEALED_FORMAT: &str = "bitcraps-game-2";
 
 /// A move that keeps a game from starting.

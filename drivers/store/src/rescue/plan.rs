@@ -222,7 +222,7 @@ impl Plan {
         if voteless.is_some_and(|role| role.hosts) {
             self.become_game();
         }
-        // Up to 0.5.0, the backups of other public nodes had no attachment.
+        // Other public nodes' backups have no attachment if stored by 0.5.0 or earlier.
         if !self.is_game && self.record.privacy.is_none() {
             // The restore that has left the gap had to guess it.
             if self.record.gap.is_some() {

@@ -1,4 +1,4 @@
-//! The importer of the directories and backups of releases 0.1.0 to 0.8.0. They have no [`Record`],
+//! The importer of the directories and backups stored by 0.1.0 to 0.8.0. They have no [`Record`],
 //! so it infers one from their files. It does no I/O.
 
 use bitcraps_protocol::block::Height;

@@ -228,7 +228,7 @@ fn version(keys: &[u8]) -> Option<u32> {
     Some(StoredKeys::decode(keys).ok()?.keys.first()?.version())
 }
 
-/// Returns the hash of a spare key. Release 0.7.0 has chosen its form.
+/// Returns the hash of a spare key, in the form stored by 0.7.0.
 fn digest(line: &[u8]) -> String {
     Hash::of_bytes("bitcraps 2026 stale file", &encode(&(KEY_COPIES, Some(line)))).to_string()
 }

@@ -301,7 +301,8 @@ impl Deduplicator {
                 chain::confirm(&self.handle, id, height).await?
             };
             may_be_final = !matches!(fate, Fate::Absent);
-            // Releases up to 0.6.0 discard the transaction, which leaves nothing more to check.
+            // A record stored by 0.6.0 or earlier may lack the transaction, which leaves
+            // nothing more to check.
             let is_only_evidence = may_be_final && record.transaction().is_none();
             let is_continued = matches!(fate, Fate::Unknown) && height <= self.continued;
             if is_only_evidence

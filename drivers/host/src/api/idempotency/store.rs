@@ -60,8 +60,7 @@ pub(super) enum Evidence {
     None,
     /// This run of the node has seen the transaction in a final block. It is not stored.
     Included,
-    /// Some run has seen it ruled out. The log marks that by repeating the change, which 0.6.0 can
-    /// read.
+    /// Some run has seen it ruled out. The log marks that by repeating the change.
     RuledOut,
 }
 
@@ -86,7 +85,8 @@ pub(super) enum State {
 pub(super) enum Doubt {
     /// It was refused or has failed, after it was sent.
     Refused,
-    /// Another transaction may have been signed with its nonce. Written up to 0.6.0, and ignored.
+    /// Another transaction may have been signed with its nonce. It is ignored, and only
+    /// stored by 0.6.0 and earlier.
     NonceReused,
 }
 
@@ -108,7 +108,7 @@ impl Record {
         matches!(self.state, State::Signed { doubt: Some(Doubt::Refused), .. })
     }
 
-    /// Whether its refusal is confirmed. Releases up to 0.6.0 stored any refusal.
+    /// Whether its refusal is confirmed. One stored by 0.6.0 or earlier may not be.
     pub(super) const fn is_ruled_out(&self) -> bool {
         matches!(self.evidence, Evidence::RuledOut) && self.was_refused()
     }

@@ -139,7 +139,7 @@ fn withhold_unsure_places(games: &mut [GameView], latest: u32) {
     let mut unsure = Vec::new();
     for game in games.iter_mut().filter(|game| game.round.is_none() || game.night < latest) {
         let is_running = game.tournament().is_some_and(|own| !own.has_ended && !own.is_over());
-        // A tournament of 0.7.0 has no record, and never ends.
+        // A tournament stored by 0.7.0 has no record, and never ends.
         let has_record = game.score_check.is_some() || game.plan.iter().any(|plan| plan.lobby);
         if game.plan.is_none() || is_running && has_record {
             game.tonight.players.iter_mut().for_each(|row| row.place = None);
