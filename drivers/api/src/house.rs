@@ -17,8 +17,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 #[cfg(feature = "std")]
-use crate::parse_error::describe;
-#[cfg(feature = "std")]
 use crate::saved_text::{is_note, single_value};
 
 /// House rules as a preset plus overrides: `{"preset": "standard", "vig": {"when": "upfront"}}`.
@@ -252,7 +250,7 @@ impl<'de> Deserialize<'de> for House {
 fn rules_of(value: Value) -> Result<Rules, BadField> {
     serde_path_to_error::deserialize(&value).map_err(|error| {
         let field = error.path().to_string();
-        let mut reason = describe(error.inner());
+        let mut reason = error.inner().to_string();
         let given = field.split('.').try_fold(&value, |value, name| value.get(name));
         if let Some(text) = given.and_then(Value::as_str)
             && takes_ratio(&value, &field)
@@ -263,7 +261,7 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
                 Err(cause) => format!("not a ratio: {cause}"),
             };
         }
-        if reason.starts_with("expected ")
+        if reason.starts_with("invalid ")
             && let Some(example) = example(&field)
         {
             reason = format!("{reason}: write it like {example}");
@@ -339,7 +337,7 @@ pub(crate) fn field_name(path: &serde_path_to_error::Path) -> String {
 #[cfg(feature = "std")]
 fn located(field: String, error: &serde_json::Error) -> (BadField, u64) {
     let position = format!(" at line {} column {}", error.line(), error.column());
-    let text = describe(error);
+    let text = error.to_string();
     let reason = text.strip_suffix(&position).unwrap_or(&text).to_owned();
     (with_note_hint(BadField { field, reason }), error.line() as u64)
 }
@@ -521,13 +519,13 @@ mod tests {
         );
         assert_eq!(
             error(r#"{"bar": 12}"#),
-            r#"bar: expected a name in quotes, not 12: write it like "twelve""#
+            r#"bar: invalid type: integer `12`, expected string or map: write it like "twelve""#
         );
         assert_eq!(
             error(r#"{"window_ms": "20s"}"#),
-            r#"window_ms: expected a whole number of 0 or more, not "20s": write it like 20000"#
+            r#"window_ms: invalid type: string "20s", expected u64: write it like 20000"#
         );
-        assert!(error(r#"{"limits": 5}"#).contains("expected an object, not 5: write it like {"));
+        assert!(error(r#"{"limits": 5}"#).contains(": write it like {"));
         assert!(error(r#"{"notes": ["a"]}"#).ends_with("in quotes, not a number or a list"));
         let allowed = br#"{"overrides":{"bar":"none","allow_player_edge":true}}"#;
         assert!(House::read(allowed).is_ok());

@@ -42,8 +42,6 @@ mod outcome;
 #[cfg(feature = "std")]
 #[doc(hidden)]
 pub mod output_file;
-#[cfg(feature = "std")]
-pub mod parse_error;
 pub mod phrase;
 pub mod proofs;
 mod receipt;

@@ -16,7 +16,6 @@ use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use crate::house::{self, BadField, field_name};
-use crate::parse_error::describe;
 use crate::saved_text::{Encoding, NOT_TEXT, Piece, Values, check, decoded};
 
 /// A size limit that suits any text file written by hand.
@@ -138,9 +137,9 @@ pub fn json<T: DeserializeOwned>(file: &[u8]) -> Result<T, String> {
     check(&text).map_err(|(bad, _)| bad.to_string())?;
     let mut json = serde_json::Deserializer::from_slice(&text);
     let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
-        BadField { field: field_name(error.path()), reason: describe(error.inner()) }.to_string()
+        BadField { field: field_name(error.path()), reason: error.inner().to_string() }.to_string()
     })?;
-    json.end().map_err(|error| describe(&error))?;
+    json.end().map_err(|error| error.to_string())?;
     Ok(value)
 }
 
@@ -211,7 +210,7 @@ mod tests {
             assert_eq!(json(&file), Ok(Object::from([("a".into(), true)])));
         }
         let error = json::<Object>(b"{\"a\":1}").unwrap_err();
-        assert_eq!(error, "a: expected true or false, not 1 at line 1 column 6");
+        assert_eq!(error, "a: invalid type: integer `1`, expected a boolean at line 1 column 6");
     }
 
     #[test]
@@ -224,7 +223,7 @@ mod tests {
         let values = |file: &[u8]| parse_values::<u8>(Values::new(file, 9).unwrap());
         assert_eq!(values(&utf16("1\r\n\r\n2\r\n")).unwrap(), [1, 2]);
         let error = values(b"1\ntrue").unwrap_err().to_string();
-        assert_eq!(error, "line 2: expected a whole number from 0 to 255, not true");
+        assert_eq!(error, "line 2: invalid type: boolean `true`, expected u8");
     }
 
     #[test]

@@ -12,7 +12,7 @@ def filter_failure(context, failure, case, response):
     """Allows the differences between the schema and what released nodes accept."""
     if isinstance(failure, RejectedPositiveData):
         # JSON Schema counts 5.0 as an integer.
-        return not re.search(r'expected a whole number[^"]*, not \d+\.0"', response.text)
+        return not re.search(r"invalid type: floating point `\d+\.0`, expected ", response.text)
     if not isinstance(failure, AcceptedNegativeData):
         return True
     # An invalid value of these two is logged and ignored, because nodes before 0.7.0 accept it.

@@ -31,7 +31,6 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, anyhow};
-use bitcraps_api::parse_error::describe;
 use clap::error::ContextKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
@@ -150,7 +149,7 @@ fn print_warning(text: &str) {
 }
 
 impl Cli {
-    /// Parses the arguments. Exits after printing the help, or an error that needs no rewording.
+    /// Parses the arguments. Exits after printing the help, or an error that is not about a value.
     pub(crate) fn read() -> anyhow::Result<Self> {
         let matches = help::arrange(Self::command()).try_get_matches();
         matches.and_then(|matches| Self::from_arg_matches(&matches)).map_err(|error| {
@@ -161,7 +160,7 @@ impl Cli {
                 error.source(),
             ) {
                 (Some(option), Some(value), Some(cause)) => {
-                    anyhow!("invalid value '{value}' for '{option}': {}", describe(&cause))
+                    anyhow!("invalid value '{value}' for '{option}': {cause}")
                 }
                 _ => error.exit(),
             }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use bitcraps_api::parse_error::describe;
 use bitcraps_api::saved_text::{scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
@@ -117,7 +116,7 @@ fn complete(given: &Value, defaults: &RunConfig) -> anyhow::Result<RunConfig> {
         whole["stabilises_ms"] = whole["faulty_ms"].clone();
     }
     serde_path_to_error::deserialize(whole).map_err(|error| {
-        anyhow!("{}: {}", error.path(), describe(error.inner())).context("invalid configuration")
+        anyhow!("{}: {}", error.path(), error.inner()).context("invalid configuration")
     })
 }
 
@@ -196,8 +195,7 @@ fn parse(text: &str) -> anyhow::Result<Value> {
     }
     let json = single_value(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
     let json = json.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
-    let value = serde_json::from_slice(&json).map_err(|error| anyhow!(describe(&error)));
-    let value: Value = value.context("this is not JSON")?;
+    let value: Value = serde_json::from_slice(&json).context("this is not JSON")?;
     if let Some(fields) = value.as_object().filter(|it| it.contains_key("config")) {
         check_beside_config(fields.keys(), value["views"].is_number())?;
     }
@@ -383,7 +381,7 @@ mod tests {
     #[test]
     fn errors_name_the_field() {
         let error = |text| format!("{:#}", RunConfig::from_json(text).unwrap_err());
-        assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: expected a whole number"));
+        assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: invalid type: string"));
         assert!(error(r#"{"faults": {"los": 1}}"#).contains("unknown field `los`"));
         assert!(error(r#"{"notes": "7"}"#).contains("unknown field `notes`"));
         assert!(error("[]").contains("a JSON object"));

@@ -282,7 +282,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("sweep nodes --nodes 7", "the sweep varies nodes"),
         ("sweep loss 1%,200%", "loss = 200%: 200% is more than 100%"),
         ("run --loss-ppm 2000000", "use at most 1000000 ppm"),
-        ("run --nodes 4.5", "'--nodes <NODES>': expected a whole number"),
+        ("run --nodes 4.5", "'--nodes <NODES>': invalid digit"),
         ("run --players 1 --light 2", "raise --players to 2"),
         ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
         ("run blank", "blank is empty: add lines"),

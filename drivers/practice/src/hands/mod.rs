@@ -460,7 +460,10 @@ mod tests {
         }
         assert!(wrong(r#"{"dise":[1,1]}"#).starts_with("line 3: dise: unknown field"));
         assert_eq!(wrong("3 4"), format!("line 3: {NOT_AN_OBJECT}"));
-        assert_eq!(wrong(r#"{"do":5}"#), "line 3: do: expected a list, not 5");
+        assert_eq!(
+            wrong(r#"{"do":5}"#),
+            "line 3: do: invalid type: integer `5`, expected a sequence"
+        );
         let long = wrong(&"9".repeat(LINE_BYTES as usize + 5));
         assert_eq!(long, "line 3: longer than 1048576 bytes");
     }

@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use bitcraps_api::parse_error::describe;
 use bitcraps_api::user_file;
 use bitcraps_store::secret::exposed;
 use serde::Deserialize;
@@ -67,7 +66,7 @@ impl Settings {
         let settings = |reason: String| TargetError::Settings { path: path.to_owned(), reason };
         let text = read_secret(path)?;
         // The error's `Display` output would quote the line, which may hold a secret.
-        let read = toml::from_str(&text).map_err(|error| settings(describe(&error.message())))?;
+        let read = toml::from_str(&text).map_err(|error| settings(error.message().into()))?;
         Ok(Some(read))
     }
 }

@@ -80,5 +80,5 @@ pub(super) fn unreadable(cause: impl std::fmt::Display) -> ClientError {
 }
 
 pub(super) fn broken(error: impl std::fmt::Display) -> ClientError {
-    ClientError::Broken(bitcraps_api::parse_error::describe(&error))
+    ClientError::Broken(error.to_string())
 }

@@ -66,7 +66,7 @@ fn a_host_and_a_guest_type_as_people_do() {
     assert_eq!(bets.matches("place:").count(), 5, "{bets}");
     assert!(!bets.contains(&format!("place:{point}")), "{bets}");
     let number = error(&host, &["sit", "99999999999"]);
-    assert!(number.contains("expected a whole number from 0 to 4294967295"), "{number}");
+    assert!(number.contains("is not in 0..=4294967295"), "{number}");
 
     let receipt = directory.path().join("receipt").display().to_string();
     answer(&host, &["receipt", "1:1", "--out", &receipt]);

@@ -41,7 +41,7 @@ pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
     Hand, HandPlay, HandSimulate, HouseOptions, Odds, OpenTable, Receipt, Table, Verify,
 };
-pub(crate) use words::{BetName, PartialStake, Roll, Stake, TableNames, TicketText, reworded};
+pub(crate) use words::{BetName, PartialStake, Roll, Stake, TableNames, TicketText};
 use words::{any_chips, chips};
 
 use super::exit;
@@ -68,8 +68,8 @@ impl Cli {
         let mut command = names.attach_to(layout::arrange(Self::command()));
         let words = manual::escape_options(&command, host::join_length(std::env::args_os()));
         let matches = command.try_get_matches_from_mut(words);
-        let matches = matches
-            .unwrap_or_else(|error| exit::with_usage(&reworded(layout::with_simulator_tip(error))));
+        let matches =
+            matches.unwrap_or_else(|error| exit::with_usage(&layout::with_simulator_tip(error)));
         Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))
     }
 

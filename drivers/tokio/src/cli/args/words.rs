@@ -6,12 +6,11 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bitcraps_api::parse_error::describe;
 use bitcraps_practice::strategy::calls;
 use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
 use bitcraps_protocol::craps::{Chips, Number};
 use clap::builder::TypedValueParser;
-use clap::error::{ContextKind, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 
 /// The bets of one call and their stakes, written as `pass 10`, `place 6 12` or `44 inside`.
@@ -100,20 +99,6 @@ impl FromStr for BetName {
     fn from_str(text: &str) -> Result<Self, ParseError> {
         Ok(Self(spoken::bet(text)?.to_string()))
     }
-}
-
-/// Replaces the standard library's description of an invalid number.
-pub(crate) fn reworded(error: Error) -> Error {
-    let context = (error.get(ContextKind::InvalidValue), error.get(ContextKind::InvalidArg));
-    let (Some(cause), (Some(value), Some(argument))) = (std::error::Error::source(&error), context)
-    else {
-        return error;
-    };
-    let plain = describe(&cause);
-    if plain == cause.to_string() {
-        return error;
-    }
-    Error::raw(error.kind(), format!("invalid value '{value}' for '{argument}': {plain}\n"))
 }
 
 /// Parses a positive number of chips, such as `1,000` or `$10`.

@@ -16,7 +16,7 @@ use tokio::sync::mpsc::{Receiver, channel};
 use super::model::autoplay::Autoplay;
 use super::night;
 use super::pick::Task;
-use crate::cli::args::{Change, Cli, Command, reworded};
+use crate::cli::args::{Change, Cli, Command};
 use crate::cli::commands::hosting::table::watch;
 use crate::cli::commands::{account, play};
 use crate::cli::exit::{Usage, cause, sentence};
@@ -190,7 +190,7 @@ async fn act(
                 Ok(Command::Play(command)) => play::run(session, command).await?,
                 Ok(_) => return Err(unknown(command)),
                 Err(error) => {
-                    let text = reworded(error).to_string();
+                    let text = error.to_string();
                     let first = text.lines().next().unwrap_or_default();
                     let why = first.strip_prefix("error: ").unwrap_or(first);
                     return Err(Usage(format!("{why}; type help for a list of commands")).into());

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::feed::{Feed, Update};
 use super::text;
 use crate::cli::args::game::{Game, GameCommand, join_name};
-use crate::cli::args::{Change, Cli, Command, reworded};
+use crate::cli::args::{Change, Cli, Command};
 use crate::cli::commands::account::rebuy;
 use crate::cli::commands::hosting::{self, standings};
 use crate::cli::commands::play::take_break;
@@ -274,7 +274,7 @@ fn parse(line: &str) -> Result<Cli, Usage> {
     };
     Cli::command().try_get_matches_from(start.iter().chain(&words)).and_then(Cli::of).map_err(
         |error| {
-            let why = usage_summary(&reworded(error));
+            let why = usage_summary(&error);
             Usage(format!("{why}; type help for a list of commands"))
         },
     )

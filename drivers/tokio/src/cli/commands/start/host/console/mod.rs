@@ -279,7 +279,7 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
         words.splice(..2, ["last-hand".into()]);
     }
     join_name(&mut words);
-    Some(Line::try_parse_from(words).map_err(crate::cli::args::reworded))
+    Some(Line::try_parse_from(words))
 }
 
 /// Returns a usage error without clap's references to the program's own command line.
