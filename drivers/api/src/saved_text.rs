@@ -9,9 +9,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use std::io::{self, BufRead, Read as _};
+use std::io::{self, BufRead, BufReader, Read};
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use serde_json::Value;
+use zeroize::Zeroizing;
 
 pub use document::single_value;
 pub(crate) use keys::is_note;
@@ -19,7 +21,7 @@ pub use keys::{blank_notes, check, grouped_decimal};
 
 /// The most bytes that are skipped between two values, so that an endless input is refused.
 const GAP_BYTES: usize = 4 << 20;
-pub(crate) const NOT_TEXT: &str = "it is not a text file: check the file name";
+pub(crate) const NOT_TEXT: &str = "it is not a text file: check the file name, or save it as UTF-8";
 /// Typographic spaces and the byte order mark.
 const SPACES: [&str; 5] = ["\u{a0}", "\u{2009}", "\u{200b}", "\u{202f}", "\u{feff}"];
 const QUOTES: [&str; 4] = ["\"", "“", "”", "„"];
@@ -278,31 +280,56 @@ pub fn without_fence(text: &str) -> String {
 
 /// Reads lines as they arrive, without their endings. Binary data, or a line of more than
 /// `max_bytes`, ends the input with an error.
-pub fn lines(input: impl BufRead, max_bytes: usize) -> impl Iterator<Item = io::Result<String>> {
-    let mut next = Some(Decoded::new(input));
+pub fn lines(
+    mut input: impl BufRead,
+    max_bytes: usize,
+) -> impl Iterator<Item = io::Result<String>> {
+    // `decoding` waits for three bytes, and so would delay a first line such as `1`.
+    let mut decoder = encoding_rs::UTF_8.new_decoder();
+    let (mut text, mut has_ended) = (String::new(), false);
     core::iter::from_fn(move || {
-        let line = next.take()?.and_then(|mut input| {
-            let line = input.line(max_bytes)?;
-            next = Some(Ok(input));
-            Ok(line)
-        });
-        line.transpose()
+        while !has_ended && !text.contains('\n') && text.len() <= max_bytes {
+            let bytes = match input.fill_buf() {
+                Ok(bytes) => bytes,
+                Err(error) => {
+                    (text, has_ended) = (String::new(), true);
+                    return Some(Err(error));
+                }
+            };
+            has_ended = bytes.is_empty();
+            text.reserve(decoder.max_utf8_buffer_length(bytes.len()).expect("it fits in memory"));
+            let (_, length, _) = decoder.decode_to_string(bytes, &mut text, has_ended);
+            input.consume(length);
+        }
+        let end = text.split_inclusive('\n').next()?.len();
+        let line = String::from(text.drain(..end).as_str().trim_end_matches(['\r', '\n']));
+        let cause = if line.contains('\0') {
+            NOT_TEXT.into()
+        } else if line.len() > max_bytes {
+            format!("a line is longer than {max_bytes} bytes")
+        } else {
+            return Some(Ok(line));
+        };
+        (text, has_ended) = (String::new(), true);
+        Some(Err(io::Error::new(io::ErrorKind::InvalidData, cause)))
     })
 }
 
-/// Converts a whole text file to UTF-8 without a byte order mark.
+/// Converts a whole text file to UTF-8 without a byte order mark. Only the mark selects UTF-16.
+/// Invalid UTF-8 stays as it is.
 pub fn decoded(file: &[u8]) -> Vec<u8> {
-    if let (Encoding::Utf8, mark) = Encoding::detect(file) {
-        return file[mark..].to_vec();
-    }
     // The text may be secret, and reallocation would leave copies in memory.
     let mut text = Vec::with_capacity(2 * file.len());
-    let mut input = Decoded::new(file).expect("reading memory cannot fail");
-    while let Some(byte) = input.peek().expect("reading memory cannot fail") {
-        text.push(byte);
-        input.bump();
-    }
+    let mut buffer = Zeroizing::new([0; 256]);
+    let input = decoding().build_with_buffer(file, &mut buffer[..]);
+    input.and_then(|mut input| input.read_to_end(&mut text)).expect("reading memory cannot fail");
     text
+}
+
+fn decoding() -> DecodeReaderBytesBuilder {
+    let mut builder = DecodeReaderBytesBuilder::new();
+    builder.utf8_passthru(true).strip_bom(true);
+    builder
 }
 
 /// Replaces an all-zero fraction, as in `10.0`, with spaces, which preserves column numbers.
@@ -332,80 +359,18 @@ fn blank_zero_decimals(json: &mut [u8]) {
     }
 }
 
-/// A reader that yields UTF-8 without a byte order mark.
+/// A reader that can put bytes back.
 struct Decoded<R> {
-    input: R,
-    encoding: Encoding,
+    input: BufReader<encoding_rs_io::DecodeReaderBytes<R, Vec<u8>>>,
     /// Bytes that were read ahead, in reverse order.
     ahead: Vec<u8>,
     /// The number of bytes consumed.
     position: u64,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Encoding {
-    Utf8,
-    LittleUtf16,
-    BigUtf16,
-}
-
-impl Encoding {
-    /// Returns the encoding of a file that begins with `start`, and its byte order mark's length.
-    pub(crate) fn detect(start: &[u8]) -> (Self, usize) {
-        // The files begin with an ASCII character, so an adjacent zero byte means UTF-16.
-        match start {
-            [0xef, 0xbb, 0xbf, ..] => (Self::Utf8, 3),
-            [0xff, 0xfe, ..] => (Self::LittleUtf16, 2),
-            [0xfe, 0xff, ..] => (Self::BigUtf16, 2),
-            [_, 0, ..] => (Self::LittleUtf16, 0),
-            [0, _, ..] => (Self::BigUtf16, 0),
-            _ => (Self::Utf8, 0),
-        }
-    }
-}
-
 impl<R: BufRead> Decoded<R> {
-    fn new(mut input: R) -> io::Result<Self> {
-        let mut start = Vec::new();
-        // Waiting for more bytes than necessary would delay a short line that was typed.
-        if input.fill_buf()? != b"\n" {
-            input.by_ref().take(2).read_to_end(&mut start)?;
-        }
-        if start == [0xef, 0xbb] {
-            input.by_ref().take(1).read_to_end(&mut start)?;
-        }
-        let (encoding, mark) = Encoding::detect(&start);
-        let mut ahead = start.split_off(mark);
-        ahead.reverse();
-        let mut decoded = Self { input, encoding: Encoding::Utf8, ahead, position: 0 };
-        if encoding != Encoding::Utf8 {
-            let first = std::mem::take(&mut decoded.ahead);
-            decoded.encoding = encoding;
-            decoded.decode(first)?;
-        }
-        Ok(decoded)
-    }
-
-    fn line(&mut self, max_bytes: usize) -> io::Result<Option<String>> {
-        let invalid = |cause: String| Err(io::Error::new(io::ErrorKind::InvalidData, cause));
-        let mut line = Vec::new();
-        loop {
-            match self.peek()? {
-                None if line.is_empty() => return Ok(None),
-                None => break,
-                Some(0) => return invalid(NOT_TEXT.into()),
-                Some(b'\n') => {
-                    self.bump();
-                    break;
-                }
-                Some(_) if line.len() == max_bytes => {
-                    return invalid(format!("a line is longer than {max_bytes} bytes"));
-                }
-                Some(byte) => line.push(byte),
-            }
-            self.bump();
-        }
-        Ok(Some(String::from_utf8_lossy(&line).trim_end_matches('\r').into()))
+    fn new(input: R) -> io::Result<Self> {
+        Ok(Self { input: BufReader::new(decoding().build(input)), ahead: Vec::new(), position: 0 })
     }
 
     /// Returns the next byte without consuming it.
@@ -413,11 +378,7 @@ impl<R: BufRead> Decoded<R> {
         if let Some(byte) = self.ahead.last() {
             return Ok(Some(*byte));
         }
-        if self.encoding == Encoding::Utf8 {
-            return Ok(self.input.fill_buf()?.first().copied());
-        }
-        self.decode(Vec::new())?;
-        Ok(self.ahead.last().copied())
+        Ok(self.input.fill_buf()?.first().copied())
     }
 
     fn bump(&mut self) {
@@ -447,44 +408,6 @@ impl<R: BufRead> Decoded<R> {
     fn unread(&mut self, bytes: &[u8]) {
         self.position -= bytes.len() as u64;
         self.ahead.extend(bytes.iter().rev());
-    }
-
-    /// Decodes one UTF-16 character. `first` holds any bytes already read, in reverse order.
-    fn decode(&mut self, mut first: Vec<u8>) -> io::Result<()> {
-        let unit = match self.encoding {
-            Encoding::Utf8 => return Ok(()),
-            Encoding::LittleUtf16 => u16::from_le_bytes,
-            Encoding::BigUtf16 => u16::from_be_bytes,
-        };
-        let mut units = Vec::new();
-        loop {
-            let mut bytes = [0; 2];
-            for (index, byte) in bytes.iter_mut().enumerate() {
-                let next = match first.pop() {
-                    Some(byte) => Some(byte),
-                    None => {
-                        let next = self.input.fill_buf()?.first().copied();
-                        self.input.consume(usize::from(next.is_some()));
-                        next
-                    }
-                };
-                match next {
-                    Some(next) => *byte = next,
-                    None if index == 0 && units.is_empty() => return Ok(()),
-                    None => break,
-                }
-            }
-            units.push(unit(bytes));
-            let is_high_surrogate =
-                units.last().is_some_and(|unit| (0xd800..0xdc00).contains(unit));
-            if first.is_empty() && (!is_high_surrogate || units.len() > 3) {
-                break;
-            }
-        }
-        let text: String =
-            char::decode_utf16(units).map(|it| it.unwrap_or(char::REPLACEMENT_CHARACTER)).collect();
-        self.ahead.extend(text.bytes().rev());
-        Ok(())
     }
 }
 
@@ -652,8 +575,6 @@ mod tests {
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
             [b"\xff\xfe", &little[..]].concat(),
             [b"\xfe\xff", &big[..]].concat(),
-            little,
-            big,
         ];
         for file in files {
             assert_eq!(String::from_utf8(decoded(&file)).unwrap(), text);

@@ -1,8 +1,8 @@
 //! The reader for files that users name: settings, strategies, keys, receipts and the like.
 //!
 //! Every read has a size limit. A regular file over the limit is refused before it is read, and a
-//! pipe or device as soon as it exceeds the limit. Text may be UTF-8 or UTF-16, with or without a
-//! byte order mark, and with any line ending. The module does not know what a file should contain.
+//! pipe or device as soon as it exceeds the limit. Text may be UTF-8, or UTF-16 with a byte
+//! order mark, and have any line ending. The module does not know what a file should contain.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use crate::house::{self, BadField, field_name};
-use crate::saved_text::{Encoding, NOT_TEXT, Piece, Values, check, decoded};
+use crate::saved_text::{NOT_TEXT, Piece, Values, check, decoded};
 
 /// A size limit that suits any text file written by hand.
 pub const TEXT_BYTES: usize = 1 << 20;
@@ -101,7 +101,8 @@ pub fn text(file: &[u8]) -> io::Result<String> {
         return Err(invalid(NOT_TEXT));
     }
     let cut = "it is incomplete: it ends in the middle of a character. Copy it again";
-    if Encoding::detect(file).0 != Encoding::Utf8 && !file.len().is_multiple_of(2) {
+    // The decoder replaces half a character of UTF-16.
+    if bytes.ends_with("\u{fffd}".as_bytes()) && !file.ends_with("\u{fffd}".as_bytes()) {
         return Err(invalid(cut));
     }
     let source = str::from_utf8(&bytes).map_err(|error| {
@@ -187,7 +188,7 @@ mod tests {
         for ending in ["\n", "\r\n", "\r", "\r\r\n"] {
             let saved = "a = 1\n\n# é 😀\n".replace('\n', ending);
             let marked = format!("\u{feff}{saved}");
-            for file in [utf16(&saved), utf16(&marked), saved.into_bytes(), marked.into_bytes()] {
+            for file in [utf16(&marked), saved.into_bytes(), marked.into_bytes()] {
                 assert_eq!(text(&file).unwrap(), "a = 1\n\n# é 😀\n", "{file:?}");
             }
         }
@@ -197,10 +198,11 @@ mod tests {
     fn errors_name_the_cause() {
         let cause = |file: &[u8]| text(file).unwrap_err().to_string();
         assert_eq!(cause(b"a\n\xe9 b"), "line 2 is not valid UTF-8: save the file as UTF-8");
-        assert_eq!(cause(b"PK\x03\x04\0\0"), "it is not a text file: check the file name");
+        assert_eq!(cause(b"PK\x03\x04\0\0"), NOT_TEXT);
+        assert_eq!(cause(&utf16("no byte order mark")), NOT_TEXT);
         let cut = "it is incomplete: it ends in the middle of a character. Copy it again";
         assert_eq!(cause(&"abé".as_bytes()[..3]), cut);
-        assert_eq!(cause(&utf16("abc")[..5]), cut);
+        assert_eq!(cause(&utf16("\u{feff}abc")[..7]), cut);
     }
 
     #[test]
@@ -221,7 +223,7 @@ mod tests {
             read_after(b"[package]", path, TEXT_BYTES).unwrap().unwrap().starts_with(b"\nname")
         );
         let values = |file: &[u8]| parse_values::<u8>(Values::new(file, 9).unwrap());
-        assert_eq!(values(&utf16("1\r\n\r\n2\r\n")).unwrap(), [1, 2]);
+        assert_eq!(values(&utf16("\u{feff}1\r\n\r\n2\r\n")).unwrap(), [1, 2]);
         let error = values(b"1\ntrue").unwrap_err().to_string();
         assert_eq!(error, "line 2: invalid type: boolean `true`, expected u8");
     }

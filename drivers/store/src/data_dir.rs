@@ -492,7 +492,7 @@ pub fn read_genesis(path: &Path) -> Result<Genesis, DataDirError> {
 fn genesis_damage(bytes: &[u8]) -> Option<&'static str> {
     if bytes.is_empty() {
         Some("the genesis file is empty. Copy it again")
-    } else if bytes.starts_with(&[0xff, 0xfe]) || user_file::text(bytes).is_ok() {
+    } else if decoded(bytes) != bytes || user_file::text(bytes).is_ok() {
         Some("it is text, but a genesis is a binary file. Copy the file itself, not its content")
     } else if is_cut_short::<Genesis>(bytes) {
         Some("the genesis file is incomplete. Copy it again")

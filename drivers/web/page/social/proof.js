@@ -81,7 +81,7 @@ function steps({ passed, failed, explanations }, validators = []) {
  * @param {Uint8Array} bytes
  */
 function decoded(bytes) {
-  const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
   const json = new TextDecoder(encoding)
     .decode(bytes)
     .replace(/[\r\n]/g, '')
