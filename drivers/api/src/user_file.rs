@@ -9,7 +9,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use std::fs::File;
-use std::io::{self, BufReader, ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
@@ -66,9 +66,9 @@ pub fn read_after(magic: &[u8], path: &Path, limit: usize) -> Result<Option<Vec<
 /// value, so a wrong file is refused early even if `limit` is high.
 pub fn read_values<T: DeserializeOwned>(path: &Path, limit: usize) -> Result<Vec<T>, FileError> {
     let all = open(path, limit).and_then(|file| {
-        let mut input = BufReader::new(file.take((limit as u64).saturating_add(1)));
-        let all = parse_values(Values::new(&mut input, limit)?);
-        if input.get_ref().limit() == 0 { Err(too_large(limit)) } else { all }
+        let mut input = file.take((limit as u64).saturating_add(1));
+        let all = parse_values(Values::new(&mut input, limit));
+        if input.limit() == 0 { Err(too_large(limit)) } else { all }
     });
     all.map_err(|cause| FileError { name: path.display().to_string(), cause })
 }
@@ -153,7 +153,7 @@ fn open(path: &Path, limit: usize) -> io::Result<File> {
     Ok(file)
 }
 
-fn parse_values<T: DeserializeOwned>(mut values: Values<impl io::BufRead>) -> io::Result<Vec<T>> {
+fn parse_values<T: DeserializeOwned>(mut values: Values<impl Read>) -> io::Result<Vec<T>> {
     let mut all = Vec::new();
     while let Some(Piece { line, text }) = values.next_piece()? {
         let invalid = |line: u64, cause: String| {
@@ -222,7 +222,7 @@ mod tests {
         assert!(
             read_after(b"[package]", path, TEXT_BYTES).unwrap().unwrap().starts_with(b"\nname")
         );
-        let values = |file: &[u8]| parse_values::<u8>(Values::new(file, 9).unwrap());
+        let values = |file: &[u8]| parse_values::<u8>(Values::new(file, 9));
         assert_eq!(values(&utf16("\u{feff}1\r\n\r\n2\r\n")).unwrap(), [1, 2]);
         let error = values(b"1\ntrue").unwrap_err().to_string();
         assert_eq!(error, "line 2: invalid type: boolean `true`, expected u8");

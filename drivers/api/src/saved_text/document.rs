@@ -12,7 +12,7 @@ use super::{Piece, Values, blank_notes, check};
 /// The value keeps its line numbers, and has passed [`check`].
 pub fn single_value(file: &[u8], max_bytes: usize) -> Result<Option<Vec<u8>>, String> {
     let memory = "reading memory cannot fail";
-    let mut values = Values::new(file, max_bytes).expect(memory);
+    let mut values = Values::new(file, max_bytes);
     let Some(Piece { line, text }) = values.next_piece().expect(memory) else {
         return Ok(None);
     };
@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn single_value_keeps_its_lines_and_stands_alone() {
-        assert_eq!(single("```\n\n{/*\n*/}\n```"), Ok(Some(b"\n\n{\n  }".to_vec())));
+        assert_eq!(single("```\n\n{/*\n*/}\n```"), Ok(Some(b"\n\n{  \n  }".to_vec())));
         assert_eq!(single("# nothing"), Ok(None));
         assert_eq!(single("{}\n{}"), Err("unexpected text after the JSON (line 2)".into()));
     }

@@ -107,6 +107,25 @@ pub fn check(json: &[u8]) -> Result<(), (BadField, u64)> {
     Ok(())
 }
 
+/// Replaces an all-zero fraction, as in `10.0`, with spaces, which preserves column numbers.
+/// `1.000` stays, so that [`check`] refuses it.
+pub(super) fn blank_zero_decimals(json: &mut [u8]) {
+    let mut at = 0;
+    while let Some(current) = token(json, at) {
+        at = current.end;
+        if json[current.start].is_ascii_digit()
+            && let Ok(number) = str::from_utf8(&json[current.clone()])
+            && let Some((whole, fraction)) = number.split_once('.')
+            && !fraction.is_empty()
+            && fraction.bytes().all(|digit| digit == b'0')
+            && grouped_decimal(number).is_none()
+        {
+            let dot = current.start + whole.len();
+            json[dot..at].fill(b' ');
+        }
+    }
+}
+
 /// Returns the error for a number that is whole whether its dot starts decimals or separates
 /// thousands: `1.000`.
 pub fn grouped_decimal(number: &str) -> Option<String> {

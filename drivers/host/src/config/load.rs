@@ -17,8 +17,7 @@ use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{
-    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, pasted, paths, remembered,
-    settings,
+    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, paths, remembered, settings,
 };
 use bitcraps_api::{saved_text, user_file, user_text};
 
@@ -417,7 +416,9 @@ fn read_file(
             return layer;
         }
     };
-    let table = match text.parse::<toml::Table>().or_else(|_| pasted::plain(&text).parse()) {
+    let plain = String::from_utf8_lossy(&saved_text::plain(text.as_bytes())).into_owned();
+    // The repair would change a valid string of several lines.
+    let table = match text.parse::<toml::Table>().or_else(|_| plain.parse()) {
         Ok(table) => table,
         Err(error) => {
             let mut reason = error.to_string().trim_end().to_owned();
@@ -430,7 +431,7 @@ fn read_file(
             return layer;
         }
     };
-    for problem in grouped_decimals(&pasted::plain(&text)) {
+    for problem in grouped_decimals(&plain) {
         problems.push(format!("{problem} (in {})", path.display()));
     }
     let mut seen = BTreeSet::new();

@@ -15,7 +15,6 @@ mod layer;
 mod load;
 mod options;
 mod parse;
-mod pasted;
 mod paths;
 mod plugin;
 mod profile;

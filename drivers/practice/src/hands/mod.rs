@@ -159,7 +159,7 @@ fn play_lines(
 ) -> Result<Played, PlayError> {
     let mut player = Script { rules, hand: None, names: Names::default() };
     let mut played = Played::default();
-    let mut values = Values::new(input, LINE_BYTES as usize)?;
+    let mut values = Values::new(input, LINE_BYTES as usize);
     let mut stray_lines = 0;
     while stray_lines < MAX_STRAY_LINES
         && let Some(Piece { line: first, text }) = values.next_piece()?
