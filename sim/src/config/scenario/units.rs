@@ -31,7 +31,9 @@ impl Amount {
 /// Parses a time such as `500ms`, `1.5s`, `10m`, `2h` or `1h30m`.
 pub fn duration(text: &str) -> anyhow::Result<Duration> {
     let compact = compact(text)?;
-    let time = duration::parse(&compact).filter(|time| u64::try_from(time.as_micros()).is_ok());
+    let time = duration::parse(&compact).filter(|time| {
+        time.subsec_nanos().is_multiple_of(1_000) && u64::try_from(time.as_micros()).is_ok()
+    });
     let text = text.trim();
     let time = time
         .with_context(|| format!("{text:?} is not a time: write it as 500ms, 1.5s, 10m or 2h"))?;
@@ -106,7 +108,7 @@ pub fn number<T: TryFrom<u64>>(text: &str) -> anyhow::Result<T> {
 fn compact(text: &str) -> anyhow::Result<String> {
     let words = || text.split_whitespace();
     let is_digit = |symbol: char| symbol.is_ascii_digit();
-    let compact = words().collect::<String>().to_lowercase();
+    let compact = words().collect::<String>().to_lowercase().replace(['µ', 'μ'], "u");
     ensure!(
         !words()
             .zip(words().skip(1))
@@ -117,7 +119,7 @@ fn compact(text: &str) -> anyhow::Result<String> {
     // Three decimals are usual for seconds and percentages, but not for these units.
     let number = compact.trim_end_matches(char::is_alphabetic);
     let unit = &compact[number.len()..];
-    if ["", "ms", "us", "µs", "μs", "ppm"].contains(&unit)
+    if ["", "ms", "us", "ppm"].contains(&unit)
         && let Some((whole, fraction)) = number.split_once('.')
         && matches!((whole.parse::<u16>(), fraction.len()), (Ok(1..1_000), 3))
         && fraction.chars().all(is_digit)
@@ -129,8 +131,13 @@ fn compact(text: &str) -> anyhow::Result<String> {
     Ok(compact)
 }
 
+/// Multiplies a decimal number by `scale`. Returns `None` unless the product is a whole number.
 fn scaled(number: &str, scale: u64) -> Option<u64> {
-    duration::scaled(number, scale)?.try_into().ok()
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
+    let divisor = 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
+    let product = digits.checked_mul(scale.into())?;
+    product.is_multiple_of(divisor).then(|| product / divisor)?.try_into().ok()
 }
 
 #[cfg(test)]
@@ -143,7 +150,7 @@ mod tests {
         let good = ["250ms", "1.5 S", "2m", "2h", "1h30m", "3 seconds", "0", "2d"];
         let expected = [250, 1_500, 120_000, 7_200_000, 5_400_000, 3_000, 0, 172_800_000];
         assert_eq!(good.map(ms), expected.map(Some));
-        let bad = ["2", "", "s", "-1s", "1.2.3s", "2w", "1h30", "0.1us", "9999999999h"];
+        let bad = ["2", "", "s", "-1s", "1.2.3s", "2x", "1h30", "0.1us", "9999999999h"];
         assert_eq!(bad.map(ms), [None; 9]);
         assert_eq!(milliseconds("60").unwrap(), Duration::from_millis(60));
     }
