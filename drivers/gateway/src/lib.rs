@@ -16,8 +16,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_api::gateway::Gateway as GatewayAddress;
-use bitcraps_host::config::AddressRange;
 use bitcraps_host::net::tcp::listen;
+use bitcraps_protocol::mesh::AddressRange;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::http::request::Parts;

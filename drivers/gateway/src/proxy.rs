@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 use std::sync::Once;
 
-use bitcraps_host::config::AddressRange;
 use bitcraps_host::net::forwarded;
+use bitcraps_protocol::mesh::AddressRange;
 use hyper::HeaderMap;
 
 /// The proxies whose `X-Forwarded-For` is believed.

@@ -5,7 +5,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use bitcraps_api::gateway::Gateway;
-use bitcraps_host::config::AddressRange;
+use bitcraps_protocol::mesh::AddressRange;
 use url::Url;
 
 /// A proxy, and the hosts that bypass it.

@@ -4,8 +4,7 @@ use alloc::format;
 use alloc::string::ToString as _;
 use core::net::IpAddr;
 
-/// The length of the prefix `::ffff:0:0/96`, under which IPv6 holds the IPv4 addresses.
-const MAPPED_PREFIX_BITS: u32 = 96;
+use super::AddressRange;
 
 /// Whether the host `name` matches `pattern`: as text, or as an IP address in any spelling.
 pub(super) fn matches_host(pattern: &str, name: &[u8]) -> bool {
@@ -16,8 +15,8 @@ pub(super) fn matches_host(pattern: &str, name: &[u8]) -> bool {
         return glob(pattern.to_ascii_lowercase().as_bytes(), &name.to_ascii_lowercase());
     };
     let ip = ip.to_canonical();
-    match Range::parse(pattern) {
-        Some(range) => range.contains(ip, zone),
+    match parse_range(pattern) {
+        Some((range, wanted)) => range.contains(ip) && (wanted.is_none() || wanted == zone),
         None => matches_standard_form(&pattern.to_ascii_lowercase(), ip),
     }
 }
@@ -36,41 +35,11 @@ fn matches_standard_form(pattern: &str, ip: IpAddr) -> bool {
     glob(pattern.as_bytes(), text.as_bytes())
 }
 
-/// An IP address, or a range in CIDR notation.
-struct Range<'a> {
-    ip: IpAddr,
-    zone: Option<&'a str>,
-    /// The prefix length within 128 bits, also for IPv4.
-    prefix_bits: u32,
-}
-
-impl<'a> Range<'a> {
-    fn parse(text: &'a str) -> Option<Self> {
-        let Some((address, bits)) = without_brackets(text).split_once('/') else {
-            return parse_ip(text).map(|(ip, zone)| Self { ip, zone, prefix_bits: u128::BITS });
-        };
-        let (ip, zone) = parse_ip(address)?;
-        let bits = u32::from(bits.parse::<u8>().ok()?);
-        // A mapped range may have the prefix length of either family.
-        let counts_ipv4_bits = ip.is_ipv4() || ip.to_canonical().is_ipv4() && bits <= u32::BITS;
-        let prefix_bits = if counts_ipv4_bits { MAPPED_PREFIX_BITS + bits } else { bits };
-        Some(Self { ip, zone, prefix_bits })
-    }
-
-    /// Whether the canonical address `ip` is in the range. `::/0` holds no IPv4 address.
-    fn contains(&self, ip: IpAddr, zone: Option<&str>) -> bool {
-        ip.is_ipv4() == self.ip.to_canonical().is_ipv4()
-            && (ip.is_ipv6() || self.prefix_bits >= MAPPED_PREFIX_BITS)
-            && (self.zone.is_none() || self.zone == zone)
-            && (to_bits(self.ip) ^ to_bits(ip)).leading_zeros() >= self.prefix_bits
-    }
-}
-
-const fn to_bits(ip: IpAddr) -> u128 {
-    match ip {
-        IpAddr::V4(ip) => ip.to_ipv6_mapped().to_bits(),
-        IpAddr::V6(ip) => ip.to_bits(),
-    }
+/// Parses an IP address or a range, and returns it with its zone.
+fn parse_range(text: &str) -> Option<(AddressRange, Option<&str>)> {
+    let (address, prefix) = text.split_at(text.find('/').unwrap_or(text.len()));
+    let (ip, zone) = parse_ip(address)?;
+    Some((format!("{ip}{prefix}").parse().ok()?, zone))
 }
 
 /// Parses an IP address with optional brackets, and returns it with its zone.

@@ -3,9 +3,10 @@
 use std::cmp::Ordering;
 use std::net::{Ipv6Addr, SocketAddrV6};
 
+use bitcraps_protocol::mesh::AddressRange;
 use bitcraps_protocol::mesh::Pattern;
 
-use super::{AddressRange, parse};
+use super::parse;
 
 /// The number of hexadecimal digits in a key.
 const KEY_DIGITS: usize = 64;

@@ -18,7 +18,6 @@ mod parse;
 mod paths;
 mod plugin;
 mod profile;
-mod range;
 mod remembered;
 mod security;
 mod settings;
@@ -36,7 +35,6 @@ pub use load::{Choice, LoadedSettings, Problems};
 pub use options::{History, Options, RelayOptions};
 pub use plugin::{Plugin, Rights};
 pub use profile::Profile;
-pub use range::AddressRange;
 pub use security::Security;
 #[doc(hidden)]
 pub use settings::flags;

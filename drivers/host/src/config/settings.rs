@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bitcraps_api::gateway::Gateway;
+use bitcraps_protocol::mesh::AddressRange;
 use bitcraps_protocol::mesh::Pattern;
 
 use super::check::Checker;
@@ -19,8 +20,8 @@ use super::flag::Flag;
 use super::layer::{self, Setting};
 use super::profile::Defaults;
 use super::{
-    AddressRange, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat,
-    OFF, Plugin, Profile, Security, Sourced, addresses, parse, paths,
+    DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat, OFF, Plugin,
+    Profile, Security, Sourced, addresses, parse, paths,
 };
 
 /// Defines the items that have a field or an entry for each row.

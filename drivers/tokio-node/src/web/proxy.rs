@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bitcraps_api::user_text;
 use bitcraps_host::Links;
-use bitcraps_host::config::AddressRange;
 use bitcraps_host::net::forwarded;
+use bitcraps_protocol::mesh::AddressRange;
 use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
 use super::guard::{is_local, is_nearby, is_same_origin, single_header};

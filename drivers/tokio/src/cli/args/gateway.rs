@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use bitcraps_api::gateway::Gateway as Address;
-use bitcraps_host::config::AddressRange;
+use bitcraps_protocol::mesh::AddressRange;
 use clap::Args;
 
 /// Appended to the help of `gateway`.

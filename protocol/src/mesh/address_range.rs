@@ -1,29 +1,20 @@
 //! Ranges of IP addresses in CIDR notation.
 
-use std::fmt;
-use std::net::IpAddr;
-use std::str::FromStr;
+use core::fmt;
+use core::net::IpAddr;
+use core::str::FromStr;
 
-/// An IP address, or a range of them such as `10.0.0.0/8`.
+use ipnet::IpNet;
+
+/// An IP address, or a range of them such as `10.0.0.0/8`. An IPv4-mapped IPv6 address counts as
+/// IPv4, so `::/0` holds no IPv4 address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AddressRange {
-    address: IpAddr,
-    prefix_bits: u32,
-}
+pub struct AddressRange(IpNet);
 
 impl AddressRange {
-    /// Returns whether `address` is in the range. An IPv4-mapped IPv6 address counts as IPv4.
+    /// Returns whether `address` is in the range.
     pub fn contains(&self, address: IpAddr) -> bool {
-        let shared_bits = match (self.address, address.to_canonical()) {
-            (IpAddr::V4(own), IpAddr::V4(other)) => {
-                (own.to_bits() ^ other.to_bits()).leading_zeros()
-            }
-            (IpAddr::V6(own), IpAddr::V6(other)) => {
-                (own.to_bits() ^ other.to_bits()).leading_zeros()
-            }
-            (IpAddr::V4(_), IpAddr::V6(_)) | (IpAddr::V6(_), IpAddr::V4(_)) => return false,
-        };
-        shared_bits >= self.prefix_bits
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -32,23 +23,22 @@ impl FromStr for AddressRange {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const INVALID: &str = "is neither an IP address nor a range such as 10.0.0.0/8";
-        let text = text.trim_matches(['[', ']']);
-        let (address, prefix) = text.split_once('/').map_or((text, None), |(a, b)| (a, Some(b)));
-        let written = address.trim_end_matches(']').parse::<IpAddr>().map_err(|_| INVALID)?;
+        let mut parts = text.splitn(2, '/').map(|part| part.trim_matches(['[', ']']));
+        let written: IpAddr = parts.next().unwrap_or_default().parse().map_err(|_| INVALID)?;
         let address = written.to_canonical();
-        let all_bits = if address.is_ipv4() { 32 } else { 128 };
-        let prefix_bits = match prefix.map_or(Ok(all_bits), str::parse).map_err(|_| INVALID)? {
+        let range = match parts.next().map(str::parse).transpose().map_err(|_| INVALID)? {
+            None => Ok(address.into()),
             // A mapped range may have the prefix length of either family.
-            bits @ 96.. if written != address => bits - 96,
-            bits => bits,
+            Some(bits @ 96..) if written != address => IpNet::new(address, bits - 96),
+            Some(bits) => IpNet::new(address, bits),
         };
-        if prefix_bits <= all_bits { Ok(Self { address, prefix_bits }) } else { Err(INVALID) }
+        range.map(Self).map_err(|_| INVALID)
     }
 }
 
 impl fmt::Display for AddressRange {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}/{}", self.address, self.prefix_bits)
+        self.0.fmt(formatter)
     }
 }
 
