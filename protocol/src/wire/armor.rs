@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use data_encoding::BASE32_NOPAD;
+use percent_encoding::percent_decode;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -119,17 +120,7 @@ fn trailing_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
 fn unescaped(text: &str) -> String {
     let mut bytes = text.as_bytes().to_vec();
     for _ in 0..MAX_ENCODINGS {
-        let (mut rest, mut plain) = (&bytes[..], Vec::with_capacity(bytes.len()));
-        while let [first, tail @ ..] = rest {
-            let digit = |at: usize| char::from(*tail.get(at)?).to_digit(16);
-            let (byte, digits) = match (first, digit(0), digit(1)) {
-                (b'%', Some(high), Some(low)) => ((high * 16 + low) as u8, 2),
-                _ => (*first, 0),
-            };
-            plain.push(byte);
-            rest = &tail[digits..];
-        }
-        bytes = plain;
+        bytes = percent_decode(&bytes).collect();
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

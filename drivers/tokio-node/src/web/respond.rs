@@ -207,7 +207,8 @@ impl Site {
 /// Returns the code in the path of a short link, even a mistyped one, for which the page has advice.
 /// Only the page's `POST` checks a code, because any site can cause a `GET`.
 fn short_code(path: &str) -> Option<String> {
-    let typed = path.trim_matches('/').trim_end_matches(['.', ',', ')']).replace("%20", "-");
+    let path = percent_encoding::percent_decode_str(path).decode_utf8().ok()?;
+    let typed = path.trim_matches('/').trim_end_matches(['.', ',', ')']).replace(' ', "-");
     let code = typed.replace('-', "");
     let is_code = matches!(code.len(), 8 | 16) || typed.contains('-') && code.len() <= 10;
     (is_code && code.bytes().all(|byte| byte.is_ascii_alphanumeric())).then_some(typed)
