@@ -35,7 +35,7 @@ const STORE: &str = "
     dealer_removal idempotency_log journal nights_file
     data_dir lock
     access files secret tilde
-    digits mount owner path_mistake windows";
+    digits mount owner local_path windows";
 
 const TOKIO: &str = "
     cli

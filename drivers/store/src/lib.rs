@@ -28,14 +28,14 @@ pub mod host_options;
 pub mod idempotency_log;
 pub mod identity;
 pub mod journal;
+#[doc(hidden)]
+pub mod local_path;
 pub mod lock;
 #[doc(hidden)]
 pub mod mount;
 #[doc(hidden)]
 pub mod nights_file;
 mod owner;
-#[doc(hidden)]
-pub mod path_mistake;
 #[doc(hidden)]
 pub mod rescue;
 #[doc(hidden)]

@@ -5,7 +5,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use bitcraps_store::host_options::RETIRED_SETTINGS;
-use bitcraps_store::path_mistake::QUOTING_ADVICE;
 use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
 use toml::de::{DeTable, DeValue};
@@ -425,7 +424,10 @@ fn read_file(
             // The message quotes the line.
             if reason.lines().any(|line| line.split('"').nth(1).is_some_and(|it| it.contains('\\')))
             {
-                reason = format!("{reason}\n{QUOTING_ADVICE}");
+                reason.push_str(
+                    "\nin double quotes, a backslash starts an escape: write a Windows path in \
+                     single quotes, as in 'D:\\backups', or with forward slashes",
+                );
             }
             problems.push(format!("config: {} is not TOML: {reason}", path.display()));
             return layer;

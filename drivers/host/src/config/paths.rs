@@ -6,7 +6,7 @@ use std::time::Duration;
 use bitcraps_api::duration;
 use bitcraps_store::backup::location::{self, Location};
 use bitcraps_store::data_dir::DataDir;
-use bitcraps_store::path_mistake::Mistake;
+use bitcraps_store::local_path;
 
 use super::{OFF, Settings, Source, Sourced};
 
@@ -19,8 +19,6 @@ const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
 /// The words that say when to back up, instead of where. `hourly` is not one: it was
 /// stored by 0.1.0 as a directory, whose backups are indeed hourly.
 const SCHEDULES: [&str; 6] = ["auto", "daily", "nightly", "weekly", "monthly", "never"];
-/// Plain and typographic quotation marks.
-const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
 
 impl Settings {
     /// Returns the place to which the node backs up: that of `backup`, or else the one that the
@@ -125,10 +123,10 @@ fn obstacle(target: &str) -> Option<String> {
 
 /// Says why a path does not name the place that is meant, and what to write instead.
 pub(super) fn mistake(path: &str) -> Option<String> {
-    let reason = stray_characters(path).or_else(|| {
-        let mistake = Mistake::find(path).filter(|mistake| *mistake != Mistake::Relative)?;
-        Some(format!("{}; {}", mistake.reason(), mistake.advice()))
-    })?;
+    if local_path::is_plain(path) {
+        return None;
+    }
+    let reason = format!("{}; {}", local_path::REASON, local_path::ADVICE);
     // Releases up to 0.8.0 used such a path, so it may hold a game or its backups.
     if exists(path) {
         let place = std::path::absolute(path).unwrap_or_else(|_| path.into());
@@ -139,24 +137,6 @@ pub(super) fn mistake(path: &str) -> Option<String> {
 
 fn exists(path: &str) -> bool {
     Path::new(path).symlink_metadata().is_ok()
-}
-
-/// Finds quotes or spaces around a path, which `docker run --env-file` and `cmd.exe` keep.
-fn stray_characters(path: &str) -> Option<String> {
-    let trimmed = path.trim_matches(' ');
-    // A directory may follow the closing quote, as in the default under `XDG_DATA_HOME`.
-    let unquoted = match trimmed.strip_prefix(QUOTES).and_then(|rest| rest.rsplit_once(QUOTES)) {
-        Some((inside, after)) => format!("{inside}{after}"),
-        // Windows reads the argument `"D:\games\"` as `D:\games"`.
-        None => trimmed.trim_matches('"').to_owned(),
-    };
-    let stray = if unquoted == trimmed { "outer spaces" } else { "quotes" };
-    let advice = if unquoted.is_empty() {
-        "omit the setting".into()
-    } else {
-        format!("write {unquoted} without them")
-    };
-    (unquoted != path).then(|| format!("has {stray} that would be part of the path; {advice}"))
 }
 
 #[cfg(test)]
@@ -173,9 +153,9 @@ mod tests {
     #[test]
     fn mistaken_paths_are_refused() {
         let cases = [
-            ("smb://nas/node", "", "data-dir: \"smb://nas/node\" looks like the address"),
-            ("node", "backup = 'smb://nas/a'", "backup: \"smb://nas/a\" looks like the address"),
-            ("node", "backup = '$HOME/a'", "backup: \"$HOME/a\" starts with a variable"),
+            ("smb://nas/node", "", "data-dir: \"smb://nas/node\" is not a plain"),
+            ("node", "backup = 'smb://nas/a'", "backup: \"smb://nas/a\" is not a plain"),
+            ("node", "backup = '$HOME/a'", "backup: \"$HOME/a\" is not a plain"),
             ("node", "backup = 'Daily'", "backup: \"Daily\" is not a place"),
             ("node", "backup = '6h'", "backup: \"6h\" is not a place"),
             ("node", "backup = 'Cargo.toml'", "backup: \"Cargo.toml\" is a file"),
@@ -186,11 +166,15 @@ mod tests {
                 "backup = 'off'\nsecurity = 'production'",
                 "security: \"production\" requires",
             ),
-            ("node", r#"via_roots = "D:\roots.pem""#, r#"via_roots: "D:\roots.pem" contains a"#),
+            (
+                "node",
+                r#"via_roots = "D:\roots.pem""#,
+                r#"via_roots: "D:\roots.pem" is not a plain"#,
+            ),
             (
                 "node",
                 "[[plugin]]\nname = 'a'\nrun = ['$HOME/a']",
-                "plugin a: run: \"$HOME/a\" starts",
+                "plugin a: run: \"$HOME/a\" is not a plain",
             ),
         ];
         for (data_dir, file, start) in cases {
@@ -204,23 +188,26 @@ mod tests {
     }
 
     #[test]
-    fn quotes_and_spaces_around_a_path_are_refused_with_the_right_form() {
+    fn quotes_and_spaces_around_a_path_are_refused() {
         let problems = |name: &str, value: &str| {
             let variables = [("HOME".into(), "/home".into()), (name.into(), value.into())];
             let loaded = explain_with(Overrides::default(), variables, &|_| Ok(String::new())).0;
             loaded.err().map(|error| error.problems).unwrap_or_default()
         };
-        for (name, value, advice) in [
-            ("BITCRAPS_DATA_DIR", "\"/a b\"", "write /a b without"),
-            ("BITCRAPS_DATA_DIR", "/a\"", "write /a without"),
-            ("BITCRAPS_DATA_DIR", "/a ", "write /a without"),
-            ("XDG_DATA_HOME", "'/a'", "write /a/bitcraps without"),
-            ("BITCRAPS_BACKUP", "“/Sam's”", "write /Sam's without"),
-            ("BITCRAPS_BACKUP", "\"\"", "omit the setting"),
-            ("BITCRAPS_VIA_ROOTS", "'/a.pem'", "write /a.pem without"),
+        for (name, value) in [
+            ("BITCRAPS_DATA_DIR", "\"/a b\""),
+            ("BITCRAPS_DATA_DIR", "/a\""),
+            ("BITCRAPS_DATA_DIR", "/a "),
+            ("XDG_DATA_HOME", "'/a'"),
+            ("BITCRAPS_BACKUP", "“/Sam's”"),
+            ("BITCRAPS_BACKUP", "\"\""),
+            ("BITCRAPS_VIA_ROOTS", "'/a.pem'"),
         ] {
             let problems = problems(name, value);
-            assert!(matches!(&problems[..], [only] if only.contains(advice)), "{problems:?}");
+            assert!(
+                matches!(&problems[..], [only] if only.contains("quotes or spaces")),
+                "{problems:?}"
+            );
         }
         for path in ["/Sam's game", "/friends'", "'90s"] {
             assert_eq!(problems("BITCRAPS_DATA_DIR", path), [""; 0]);

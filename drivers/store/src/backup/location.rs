@@ -10,14 +10,14 @@ use std::path::{Path, PathBuf};
 use super::attachment::BACKUP_TARGET;
 use super::{Directory, EXTENSION};
 use crate::data_dir::{DataDir, DataDirError};
-use crate::mount;
-use crate::path_mistake::Mistake;
+use crate::{local_path, mount};
 
 /// The file with the [`Record`].
 const FILE: &str = "backup-target";
 /// The directories in which systems and people mount other disks.
 const MOUNT_DIRECTORIES: [&str; 4] = ["/mnt", "/media", "/run/media", "/Volumes"];
 
+const RELATIVE: &str = "depends on the working directory";
 const MOUNT_ADVICE: &str = "connect and mount the disk; a running node then backs up to it by \
     itself. If it is gone for good, start with --backup and another directory, or --backup off";
 const UNKNOWN_ADVICE: &str = "connect and mount its disk; a running node then backs up to it by \
@@ -124,11 +124,12 @@ impl Location {
     /// Returns advice on a stored relative path, which works as long as the working directory stays
     /// the same.
     pub fn relative_remark(&self) -> Option<String> {
-        let is_relative = Mistake::find(&self.setting) == Some(Mistake::Relative);
+        let is_relative =
+            Path::new(&self.setting).is_relative() && local_path::is_plain(&self.setting);
         (is_relative && self.is_stored && self.earlier_directory().is_none()).then(|| {
-            let (setting, reason) = (&self.setting, Mistake::Relative.reason());
             format!(
-                "{setting:?} {reason}; to be safe, use its full path, {}",
+                "{:?} {RELATIVE}; to be safe, use its full path, {}",
+                self.setting,
                 self.directory.display()
             )
         })
@@ -213,17 +214,15 @@ impl Location {
     }
 
     fn misspelled(&self) -> Option<Concern> {
-        let mistake = Mistake::find(&self.setting)?;
-        let earlier = self.earlier_directory();
-        let next = match (mistake, &earlier) {
-            (Mistake::Relative, None) => return None,
-            (Mistake::Relative, Some(_)) => MOVED_ADVICE,
-            (Mistake::Escaped | Mistake::Remote | Mistake::Windows | Mistake::Variable, _) => {
-                mistake.advice()
-            }
+        let (reason, next) = if !local_path::is_plain(&self.setting) {
+            (local_path::REASON, local_path::ADVICE)
+        } else if Path::new(&self.setting).is_relative() && self.earlier_directory().is_some() {
+            (RELATIVE, MOVED_ADVICE)
+        } else {
+            return None;
         };
-        let mut reason = format!("{:?} {}", self.setting, mistake.reason());
-        if let Some(earlier) = earlier {
+        let mut reason = format!("{:?} {reason}", self.setting);
+        if let Some(earlier) = self.earlier_directory() {
             reason += &format!(", and the node's earlier backups are in {}", earlier.display());
         } else if self.has_backups() {
             reason += &format!(", and has led to {}", self.directory.display());

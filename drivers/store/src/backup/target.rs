@@ -9,8 +9,7 @@ use bitcraps_api::user_file;
 
 use super::attachment::{SEPARATE_BYTES, attachment_name, orphaned_attachments};
 use super::{BackupError, HEADER_BYTES, Header, is_listed};
-use crate::path_mistake::Mistake;
-use crate::{access, files};
+use crate::{access, files, local_path};
 
 /// The file name suffix of unfinished backups.
 const UNFINISHED: &str = ".unfinished";
@@ -90,14 +89,11 @@ impl Directory {
     /// Fails instead of creating a local directory with the name of a server. One that an earlier
     /// release created stays in use.
     fn check_local(&self) -> Result<(), BackupError> {
-        match Mistake::find(&self.0.to_string_lossy()) {
-            Some(remote @ Mistake::Remote) if !self.0.is_dir() => {
-                let reason =
-                    format!("only directories and s3:// are supported; {}", remote.advice());
-                Err(BackupError::at(&self.0, "back up to")(io::Error::other(reason)))
-            }
-            Some(_) | None => Ok(()),
+        if local_path::is_plain(&self.0.to_string_lossy()) || self.0.is_dir() {
+            return Ok(());
         }
+        let reason = format!("only directories and s3:// are supported; {}", local_path::ADVICE);
+        Err(BackupError::at(&self.0, "back up to")(io::Error::other(reason)))
     }
 
     pub(super) fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {

@@ -81,8 +81,8 @@ fn mistaken_target_is_refused_before_the_node_starts() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     for (setting, cause) in [
-        ("backup = 'smb://localhost/backups'", "the address of a server"),
-        (r#"backup = "D:\backups""#, "a control character"),
+        ("backup = 'smb://localhost/backups'", "is not a plain local path"),
+        (r#"backup = "D:\backups""#, "in single quotes"),
         ("backup = 'node/genesis'", "is a file"),
         ("backup_every = '5m'", "there is no backup target"),
     ] {
