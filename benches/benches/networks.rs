@@ -110,10 +110,10 @@ fn dice(nodes: u16) -> Vec<f64> {
     let mut delays = Vec::new();
     for it in happenings {
         if it.kind == Kind::Finalized {
-            decided.insert((it.place, it.what), it.at);
+            decided.insert((it.node, it.what), it.at);
         } else if it.kind == Kind::Rolled {
             // Nodes report only the dice of final throws.
-            delays.push((it.at - decided[&(it.place, it.what)]) as f64 / DELTA as f64);
+            delays.push((it.at - decided[&(it.node, it.what)]) as f64 / DELTA as f64);
         }
     }
     assert!(!delays.is_empty(), "nobody rolled");

@@ -283,7 +283,7 @@ fn journal_bytes() {
     config.faulty_ms = 60_000;
     let mut world = World::create(config, Some(&[]), Extensions::default());
     world.run_until(Time::from_micros(30_000_000)).expect("nothing goes wrong");
-    let replica = &world.places[0];
+    let replica = &world.nodes[0];
     let bytes: usize = replica.disk.records().iter().map(|record| record.bytes.len()).sum();
     let (height, records) = (replica.height.0, replica.disk.records().len() as u64);
     say(&format!(

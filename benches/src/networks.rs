@@ -113,7 +113,7 @@ pub fn delays(network: RunConfig, ms: u64) -> Delays {
         of_view.map(|it| it.at)
     };
     let entered = happenings.iter().filter(|it| it.kind == Kind::Entered);
-    let views: Vec<u64> = entered.filter(|it| it.place == 0).map(|it| it.what).collect();
+    let views: Vec<u64> = entered.filter(|it| it.node == 0).map(|it| it.what).collect();
     let until_last = |kind: Kind| {
         let everywhere = views.iter().filter(|view| times(kind, **view).count() >= nodes);
         let delays: Vec<u64> = everywhere

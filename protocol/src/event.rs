@@ -209,19 +209,16 @@ pub enum CommandError {
     TooMuchTalk,
     /// Too many direct messages are awaiting delivery.
     #[error("too many of your messages are still undelivered: try again in 30 seconds")]
-    #[doc(alias = "TooManyDirectMessages")]
-    TooManyLetters,
+    TooManyDirectMessages,
     /// A direct message was addressed to this node itself.
     #[error("cannot send a message to yourself: use another peer's address")]
     ToOneself,
     /// The network key cannot be proposed or approved.
     #[error(transparent)]
-    #[doc(alias = "RotationError")]
-    NoRotation(RotationError),
+    Rotation(RotationError),
     /// The submitted bytes are not a transaction signed for this network.
     #[error("not a transaction signed for this network: check the network id and signing key")]
-    #[doc(alias = "AuthenticationError")]
-    NotAuthentic,
+    Authentication,
     /// The node has halted; the reason was reported in [`Notice::Halted`].
     #[error("the node has stopped: check its status or log for the cause")]
     Halted,

@@ -99,7 +99,7 @@
 //! The manual's section on compatibility (`bitcraps manual upgrading`) covers the items that the
 //! guides show. Any other item of any BitCraps crate can change in any release.
 //!
-//! Some released variants and fields have unusual names. Searching these docs for the standard
+//! Some of those variants and fields have unusual names. Searching these docs for the standard
 //! term finds them: `Checkpoint` finds [`Label::Base`](event::Label::Base), for example.
 //!
 //! # Internals

@@ -418,7 +418,7 @@ fn chat_and_light_queries_round_trip() {
     let message: DirectMessage = decode(&direct_message(), limits::MESSAGE_BYTES).unwrap();
     assert_eq!(encode(&message), direct_message());
     let query = Query::Receipt { table: TableId(3), round: Round(7), player: None };
-    assert_eq!(encode(&Request { above: Height(300), subject: query }), request());
+    assert_eq!(encode(&Request { above: Height(300), query }), request());
 }
 
 /// A request sealed with a network key: tag, lane, key, nonce and 17 bytes.
@@ -550,7 +550,7 @@ fn subscription_messages_are_unchanged() {
     let push = Push {
         id: 2,
         sequence: 3,
-        trail: decode(header_chain, limits::MESSAGE_BYTES).unwrap(),
+        header_chain: decode(header_chain, limits::MESSAGE_BYTES).unwrap(),
         entries: List::new(vec![EntryProof::SameState, same]).unwrap(),
         receipts: List::new(vec![]).unwrap(),
     };

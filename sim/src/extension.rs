@@ -216,7 +216,7 @@ pub(crate) fn ended(world: &mut World) -> Result<(), Violation> {
     call_checks(world, |check, world| check.on_end(world)).map_err(|message| Violation {
         at,
         check: Check::Custom,
-        place: None,
+        node: None,
         message,
     })
 }

@@ -40,8 +40,7 @@ pub struct Watch<'a> {
     /// If set, a timeline is recorded, with the frames that are sent in this span of microseconds.
     pub timeline: Option<(u64, u64)>,
     /// Called periodically and at the end, to show progress.
-    #[doc(alias = "progress")]
-    pub told: Option<fn(&World)>,
+    pub progress: Option<fn(&World)>,
 }
 
 /// The result of a run.
@@ -243,7 +242,7 @@ pub(crate) fn execute_alone(
     let mut slot = None;
     let result = catch_unwind(AssertUnwindSafe(|| {
         let world = slot.insert(World::create(config.clone(), listed, extensions.clone()));
-        world.told = watch.told;
+        world.progress = watch.progress;
         world.set_threads(threads);
         if tests == SideTests::None {
             world.checks.only_observe();
@@ -274,7 +273,7 @@ pub(crate) fn execute_alone(
     };
     world.recorder.finish().expect("the trace can be written");
     world.count_relayed();
-    watch.told.into_iter().for_each(|told| told(&world));
+    watch.progress.into_iter().for_each(|progress| progress(&world));
     crate::coverage::collect(&mut world);
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
@@ -382,7 +381,7 @@ pub(crate) fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violati
     Violation {
         at: now.as_micros(),
         check: Check::Panic,
-        place: None,
+        node: None,
         message: panic_message(panic),
     }
 }
@@ -420,7 +419,7 @@ fn check_end(world: &mut World) -> Result<(), Violation> {
 /// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.
 fn test_isolated(world: &mut World) -> Result<(), Violation> {
     let (seed, at) = (world.run_config.seed, world.now.as_micros());
-    let failure = |message| Violation { at, check: Check::Differential, place: None, message };
+    let failure = |message| Violation { at, check: Check::Differential, node: None, message };
     let flaws = crate::canary::component_flaws(&world.run_config.flaws);
     if world.events >= COMPONENT_TEST_EVENTS || flaws != Flaws::NONE {
         world.count(isolated::test_components_with(flaws, seed).map_err(failure)?);
@@ -445,7 +444,7 @@ fn account(world: &World) -> Result<(), Violation> {
     balance(&world.network.traffic, world.in_flight()).map_err(|message| Violation {
         at,
         check: Check::Accounting,
-        place: None,
+        node: None,
         message,
     })
 }

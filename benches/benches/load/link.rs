@@ -197,7 +197,7 @@ impl Link {
                 }
                 Output::PeerUp { link, .. } => {
                     // A node treats a link as a light client's once it has sent a query.
-                    let request = Request { above: Height(0), subject: Query::Headers };
+                    let request = Request { above: Height(0), query: Query::Headers };
                     let message = Packet::AskLight(request).encode();
                     self.mesh.handle(now, Input::Unicast { link, lane: Lane::Control, message });
                 }
@@ -213,7 +213,7 @@ impl Link {
         let Ok(packet) = Packet::decode(message) else {
             return self.close("unknown packet; is the program newer than the benchmark?".into());
         };
-        if let Packet::Reaction { id, reaction: status } = packet {
+        if let Packet::Reaction { id, status } = packet {
             let response = match status {
                 SubmitStatus::Taken => Response::Accepted,
                 SubmitStatus::Final { height, .. } => Response::Final(height),

@@ -61,10 +61,10 @@ impl From<&CommandError> for Cause {
             CommandError::TooManyTables => CauseCode::TABLE_RATE_LIMIT.into(),
             CommandError::NotAtTable => CauseCode::NOT_AT_TABLE.into(),
             CommandError::TooMuchTalk => CauseCode::CHAT_RATE_LIMIT.into(),
-            CommandError::TooManyLetters => CauseCode::TOO_MANY_UNDELIVERED.into(),
+            CommandError::TooManyDirectMessages => CauseCode::TOO_MANY_UNDELIVERED.into(),
             CommandError::ToOneself => CauseCode::TO_ONESELF.into(),
-            CommandError::NoRotation(_) => CauseCode::NO_ROTATION.into(),
-            CommandError::NotAuthentic => CauseCode::NOT_AUTHENTIC.into(),
+            CommandError::Rotation(_) => CauseCode::NO_ROTATION.into(),
+            CommandError::Authentication => CauseCode::NOT_AUTHENTIC.into(),
             CommandError::Halted => CauseCode::HALTED.into(),
             CommandError::Muted => CauseCode::MUTED.into(),
         }

@@ -179,12 +179,12 @@ impl From<CommandError> for RequestError {
             CommandError::Rejected(_) | CommandError::NotAtTable | CommandError::Muted => {
                 Code::Refused
             }
-            CommandError::NotAuthentic | CommandError::ToOneself => Code::BadRequest,
-            CommandError::NoRotation(RotationError::Unknown) => Code::NotFound,
-            CommandError::NoRotation(_) => Code::Refused,
+            CommandError::Authentication | CommandError::ToOneself => Code::BadRequest,
+            CommandError::Rotation(RotationError::Unknown) => Code::NotFound,
+            CommandError::Rotation(_) => Code::Refused,
             CommandError::TooManyTables
             | CommandError::TooMuchTalk
-            | CommandError::TooManyLetters => Code::Busy,
+            | CommandError::TooManyDirectMessages => Code::Busy,
             CommandError::Halted => Code::Halted,
         };
         Self::new(code, &refusal, refusal.to_string())
@@ -194,14 +194,16 @@ impl From<CommandError> for RequestError {
 impl From<QueryError> for RequestError {
     fn from(none: QueryError) -> Self {
         let (code, cause) = match none {
-            QueryError::Lack(Unavailable::Unknown) => (Code::NotFound, CauseCode::NO_SUCH_ROLL),
-            QueryError::Lack(Unavailable::NoBet) => (Code::NotFound, CauseCode::NO_BET),
-            QueryError::Lack(Unavailable::Unsettled | Unavailable::Unsigned) => {
+            QueryError::Unavailable(Unavailable::Unknown) => {
+                (Code::NotFound, CauseCode::NO_SUCH_ROLL)
+            }
+            QueryError::Unavailable(Unavailable::NoBet) => (Code::NotFound, CauseCode::NO_BET),
+            QueryError::Unavailable(Unavailable::Unsettled | Unavailable::Unsigned) => {
                 (Code::Busy, CauseCode::NOT_SETTLED)
             }
-            QueryError::Lack(Unavailable::Behind | Unavailable::TooLarge)
+            QueryError::Unavailable(Unavailable::Behind | Unavailable::TooLarge)
             | QueryError::TooSlow
-            | QueryError::Lied => (Code::Busy, CauseCode::NO_PROOF),
+            | QueryError::InvalidProofs => (Code::Busy, CauseCode::NO_PROOF),
             QueryError::NoNeighbour => (Code::Busy, CauseCode::NO_PEER),
             QueryError::Full => (Code::Busy, CauseCode::TOO_MANY_REQUESTS),
             QueryError::Halted => (Code::Halted, CauseCode::HALTED),

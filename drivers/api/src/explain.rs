@@ -58,7 +58,7 @@ pub fn step(step: Step, receipt: &Receipt, trust: Trust<'_>) -> String {
 
 fn finality(receipt: &Receipt) -> String {
     let signers: Vec<_> = receipt.finalization.votes().map(|vote| vote.voter).collect();
-    let later = match receipt.trail.len() {
+    let later = match receipt.header_chain.len() {
         0 => String::new(),
         blocks => format!(", {} later", count(blocks as u64, "block")),
     };

@@ -480,7 +480,7 @@ impl Page {
     fn on_node(&mut self, output: LightOutput) -> bool {
         match output {
             LightOutput::Action(action) => return self.on_action(action),
-            LightOutput::Answer { question: request, answer } => {
+            LightOutput::Response { request, answer } => {
                 if let Some(slot) = self.requests.remove(&request) {
                     slot.set(Some(answer));
                 }

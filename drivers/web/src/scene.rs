@@ -152,11 +152,11 @@ pub(crate) async fn validators(
     bridge: &Bridge,
     genesis: &Genesis,
 ) -> Result<Vec<String>, RequestError> {
-    let proven = bridge.prove(Query::Entry(StateKey::Council)).await?;
+    let proven = bridge.prove(Query::Entry(StateKey::Reconfiguration)).await?;
     // Under rules 1 there is no reconfiguration, and the validators never change.
     let mut cards = &genesis.validators[..];
     if let Proven::Entry(_, Some(entry)) = &proven
-        && let StateEntry::Council(reconfiguration) = &**entry
+        && let StateEntry::Reconfiguration(reconfiguration) = &**entry
     {
         cards = &reconfiguration.cards[..];
     }

@@ -255,6 +255,7 @@ impl Execution<'_> {
         }
         let mut reconfiguration = reconfiguration.clone();
         reconfiguration.marks.insert(guilty, offence);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        self.writes
+            .set(StateKey::Reconfiguration, StateEntry::Reconfiguration(Box::new(reconfiguration)));
     }
 }

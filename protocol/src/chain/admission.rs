@@ -358,7 +358,7 @@ impl Chain {
         check_envelope(&Account { nonce: used, ..account }, transaction.transaction(), height)?;
         if let Operation::Accuse { validator, accusation } = operation {
             // Accusations are expensive to verify, so a false one must not be stored or relayed.
-            self.judge(validator, accusation)?;
+            self.verify_accusation(validator, accusation)?;
         }
         if let Some(claim) = operation.as_claim() {
             self.check_claim(sender, claim)?;

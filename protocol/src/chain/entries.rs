@@ -94,9 +94,10 @@ fn shard_of(key: &StateKey) -> (usize, usize) {
         }
         StateKey::Account(peer) => (1, prefix(peer)),
         StateKey::Table(_) => (2, 0),
-        StateKey::Council | StateKey::Proposal(_) | StateKey::NextGeneration | StateKey::End(_) => {
-            (3, 0)
-        }
+        StateKey::Reconfiguration
+        | StateKey::Proposal(_)
+        | StateKey::NextGeneration
+        | StateKey::End(_) => (3, 0),
         StateKey::Name(peer) => (4, prefix(peer)),
         StateKey::Game(peer) => (5, prefix(peer)),
         StateKey::Applicants | StateKey::EmptyAccounts => (6, 0),
@@ -119,7 +120,7 @@ mod tests {
 
     fn filled() -> (Vec<StateKey>, Entries) {
         use StateKey as Key;
-        let mut keys = vec![Key::Meta, Key::Generation, Key::Council, Key::NextGeneration];
+        let mut keys = vec![Key::Meta, Key::Generation, Key::Reconfiguration, Key::NextGeneration];
         keys.extend([Key::DiceKey(Epoch(1), 2), Key::Deal(Epoch(0), 1, ValidatorIndex(0))]);
         keys.extend([Key::Table(TableId(3)), Key::End(Epoch(0))]);
         keys.extend([Key::Applicants, Key::EmptyAccounts]);

@@ -401,7 +401,8 @@ impl Execution<'_> {
         let reconfiguration = Reconfiguration { rules, cards, preparing, next_version, marks };
         self.writes.remove(StateKey::NextGeneration);
         self.writes.set(StateKey::Generation, StateEntry::Generation(Box::new(generation)));
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        self.writes
+            .set(StateKey::Reconfiguration, StateEntry::Reconfiguration(Box::new(reconfiguration)));
         self.writes.set(StateKey::End(ended), StateEntry::End(Box::new(end)));
         self.prune_applicants();
         self.convert_tables();

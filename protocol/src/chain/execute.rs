@@ -210,7 +210,7 @@ impl<'a> Execution<'a> {
             let record = memo
                 .record_of(signed, self.terms.network, generations)
                 .ok_or(BlockError::BadRecord { index, why: InclusionError::NoGeneration })?
-                .map_err(|why| BlockError::Untrue { index, why })?;
+                .map_err(|why| BlockError::InvalidRecord { index, why })?;
             self.key_generation(&record).map_err(|why| BlockError::BadRecord { index, why })?;
         }
         for (index, signed) in body.transactions.iter().enumerate() {

@@ -62,8 +62,8 @@ impl<'a> Overlay<'a> {
     }
 
     pub(super) fn reconfiguration(&self) -> Option<&'a Reconfiguration> {
-        match self.entry(&StateKey::Council)? {
-            StateEntry::Council(reconfiguration) => Some(reconfiguration),
+        match self.entry(&StateKey::Reconfiguration)? {
+            StateEntry::Reconfiguration(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }
@@ -131,8 +131,8 @@ impl<'a> Writes<'a> {
     }
 
     pub(super) fn reconfiguration(&self) -> Option<&Reconfiguration> {
-        match self.entry(&StateKey::Council)? {
-            StateEntry::Council(reconfiguration) => Some(reconfiguration),
+        match self.entry(&StateKey::Reconfiguration)? {
+            StateEntry::Reconfiguration(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }

@@ -387,7 +387,8 @@ impl Execution<'_> {
             since,
         });
         self.writes.set(StateKey::NextGeneration, StateEntry::Generation(Box::new(next)));
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        self.writes
+            .set(StateKey::Reconfiguration, StateEntry::Reconfiguration(Box::new(reconfiguration)));
     }
 
     /// Runs at the end of a block: cancels a preparation that has timed out.
@@ -402,7 +403,8 @@ impl Execution<'_> {
         self.drop_preparation(&mut reconfiguration);
         // Otherwise one validator could restart it, and so clear the approvals of its own removal.
         self.clear_approvals(&reconfiguration, |_, proposal| proposal.change.hash() == expired);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        self.writes
+            .set(StateKey::Reconfiguration, StateEntry::Reconfiguration(Box::new(reconfiguration)));
     }
 
     /// F2: cancels the preparation and all approvals, in the block that strands a roll. Only a
@@ -415,7 +417,8 @@ impl Execution<'_> {
         let mut reconfiguration = reconfiguration.clone();
         self.drop_preparation(&mut reconfiguration);
         self.clear_approvals(&reconfiguration, |_, _| true);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        self.writes
+            .set(StateKey::Reconfiguration, StateEntry::Reconfiguration(Box::new(reconfiguration)));
     }
 
     /// Ends a preparation. Its key versions are never reused: two sets that were dealt the same

@@ -25,8 +25,7 @@ pub enum RecordPoolError {
     Known,
     /// It is invalid regardless of the state.
     #[error(transparent)]
-    #[doc(alias = "InvalidRecord")]
-    Untrue(RecordError),
+    InvalidRecord(RecordError),
     /// The finalized state does not allow it.
     #[error(transparent)]
     Bad(InclusionError),
@@ -127,7 +126,8 @@ impl Chain {
 
     /// Drops the pending record that made a locally built body invalid, if a record was the cause.
     pub(crate) fn drop_invalid_record(&mut self, body: &[u8], invalid: &BlockError) {
-        if let BlockError::Untrue { index, .. } | BlockError::BadRecord { index, .. } = invalid
+        if let BlockError::InvalidRecord { index, .. } | BlockError::BadRecord { index, .. } =
+            invalid
             && let Ok(body) = Body::decode(body)
             && let Some(id) = body.key_generation.get(*index).map(SignedRecord::id)
         {

@@ -152,8 +152,7 @@ pub enum BlockError {
         view: View,
     },
     /// A DKG record is invalid regardless of the state.
-    #[doc(alias = "InvalidRecord")]
-    Untrue {
+    InvalidRecord {
         /// Its zero-based index among the records.
         index: usize,
         /// The reason.
@@ -242,7 +241,7 @@ impl fmt::Display for BlockError {
             Self::BadCoin { view } => {
                 write!(formatter, "its proof for the coin of view {view} is invalid")
             }
-            Self::Untrue { index, why } => {
+            Self::InvalidRecord { index, why } => {
                 write!(formatter, "its key generation record {index} is invalid: {why}")
             }
             Self::BadRecord { index, why } => {

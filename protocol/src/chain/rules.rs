@@ -123,7 +123,7 @@ impl StateKey {
             | Self::Deal(..)
             | Self::Account(_)
             | Self::Table(_) => FIRST,
-            Self::Council
+            Self::Reconfiguration
             | Self::Proposal(_)
             | Self::NextGeneration
             | Self::End(_)

@@ -55,8 +55,9 @@ pub enum StateKey {
     /// An open table.
     Table(TableId),
     /// The [`Reconfiguration`]; from rules 2 on.
-    #[doc(alias = "Reconfiguration")]
-    Council,
+    // The simulator draws fields in the order of their serde names, so saved runs depend on it.
+    #[serde(rename = "Council")]
+    Reconfiguration,
     /// A validator's latest [`Proposal`].
     Proposal(PeerId),
     /// The progress of generating the next epoch's dice key.
@@ -90,9 +91,10 @@ pub enum StateEntry {
     Account(Account),
     /// At [`StateKey::Table`].
     Table(Box<TableEntry>),
-    /// At [`StateKey::Council`].
-    #[doc(alias = "Reconfiguration")]
-    Council(Box<Reconfiguration>),
+    /// At [`StateKey::Reconfiguration`].
+    // The simulator draws fields in the order of their serde names, so saved runs depend on it.
+    #[serde(rename = "Council")]
+    Reconfiguration(Box<Reconfiguration>),
     /// At [`StateKey::Proposal`].
     Proposal(Box<Proposal>),
     /// At [`StateKey::End`].
@@ -195,7 +197,7 @@ impl StateEntry {
             | Self::Generation(_)
             | Self::DiceKey(_)
             | Self::Deal(_)
-            | Self::Council(_)
+            | Self::Reconfiguration(_)
             | Self::Proposal(_)
             | Self::EmptyAccounts(_)
             | Self::EmptyAccount(_)
@@ -340,8 +342,8 @@ impl State {
 
     /// The current validators, rules and prepared change; `None` under rules 1.
     pub fn reconfiguration(&self) -> Option<&Reconfiguration> {
-        match self.content.entries.get(&StateKey::Council)? {
-            StateEntry::Council(reconfiguration) => Some(reconfiguration),
+        match self.content.entries.get(&StateKey::Reconfiguration)? {
+            StateEntry::Reconfiguration(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }

@@ -246,7 +246,7 @@ impl Consensus {
         let signer = self.signer.as_ref()?;
         let bytes = encode(&Signed::ViewRequest(signer.index, nonce));
         let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
-        Some(Message::Inquiry(ViewRequest { requester: signer.index, nonce, signature }))
+        Some(Message::ViewRequest(ViewRequest { requester: signer.index, nonce, signature }))
     }
 
     /// Handles another validator's view request.

@@ -105,8 +105,7 @@ pub enum Input {
         /// The link.
         link: LinkId,
         /// The proposal without its body, not verified.
-        #[doc(alias = "compact_proposal")]
-        headline: CompactProposal,
+        compact_proposal: CompactProposal,
     },
     /// The journal is durable up to this position.
     Persisted(Position),
@@ -146,8 +145,7 @@ pub enum Input {
         parts: Vec<Record>,
     },
     /// Write an extra checkpoint after the next finalized block.
-    #[doc(alias = "CheckpointWanted")]
-    BaseWanted,
+    CheckpointWanted,
     /// Whether a snapshot download is in progress, which pauses the fetching of finalized blocks.
     Fetching(bool),
     /// The wall-clock time, used to timestamp notarize votes.

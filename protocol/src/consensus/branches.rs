@@ -124,13 +124,13 @@ impl Consensus {
             Message::Vote(vote) => vote.view(),
             Message::Certificate(certificate) => certificate.view(),
             Message::Block(block) => block.header.view,
-            Message::Gathered(aggregate) => aggregate.quorum.view(),
+            Message::Aggregate(aggregate) => aggregate.quorum.view(),
             Message::Status(_)
             | Message::Request(_)
-            | Message::Holdings(_)
-            | Message::Inquiry(_)
-            | Message::Testimony(_)
-            | Message::Answer(_) => return false,
+            | Message::VoteSummary(_)
+            | Message::ViewRequest(_)
+            | Message::BroadcastViewResponse(_)
+            | Message::ViewResponse(_) => return false,
         };
         match self.signer {
             Some(_) => self.is_only_validator() || self.may_be_lost(link, message, view),
@@ -158,7 +158,7 @@ impl Consensus {
         let has_blocks = matches!(message, Message::Decided(_) | Message::Block(_));
         if is_jump(self.view, view) {
             // After a fast clock, a lost branch may have the higher views.
-            let is_certificate = matches!(message, Message::Certificate(_) | Message::Gathered(_));
+            let is_certificate = matches!(message, Message::Certificate(_) | Message::Aggregate(_));
             // Until the chain's first jump, the views stay close to the heights.
             let is_first = !is_jump(View(self.tree.root().height.0), self.view);
             let is_from_tip = matches!(

@@ -758,7 +758,7 @@ pub(crate) fn messages() -> Vec<(&'static str, Message)> {
         ("want certificate", Message::Request(Request::Certificate { above: View(7) })),
         ("block", Message::Block(block)),
         ("decided", Message::Decided(List::new(vec![decided]).unwrap())),
-        ("holdings", Message::Holdings(List::new(vec![held]).unwrap())),
-        ("gathered", Message::Gathered(aggregate)),
+        ("holdings", Message::VoteSummary(List::new(vec![held]).unwrap())),
+        ("gathered", Message::Aggregate(aggregate)),
     ]
 }

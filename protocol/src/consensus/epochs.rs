@@ -313,13 +313,13 @@ impl Consensus {
             | Message::Vote(_)
             | Message::Certificate(_)
             | Message::Status(_)
-            | Message::Inquiry(_)
-            | Message::Testimony(_)
+            | Message::ViewRequest(_)
+            | Message::BroadcastViewResponse(_)
             | Message::Block(_)
             | Message::Decided(_)
-            | Message::Holdings(_)
-            | Message::Answer(_)
-            | Message::Gathered(_) => {
+            | Message::VoteSummary(_)
+            | Message::ViewResponse(_)
+            | Message::Aggregate(_) => {
                 let pause = self.pacemaker.reply_timeout() / 4;
                 // One above the last height, so that a neighbour with all blocks requests the end.
                 let status = Status { view: view.next(), finalized: closing.height.next() };

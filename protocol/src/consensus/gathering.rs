@@ -152,7 +152,7 @@ impl Consensus {
         }
         let Some(by) = self.index() else { return };
         if self.gatherers(view).nth(turn as usize) == Some(by) {
-            let message = Message::Gathered(Aggregate { by, quorum: quorum() });
+            let message = Message::Aggregate(Aggregate { by, quorum: quorum() });
             self.outputs.push_back(Output::Broadcast { message, attempt: 0 });
         }
     }
@@ -169,7 +169,7 @@ impl Consensus {
             return;
         }
         let is_good = match quorum {
-            _ if self.has(Flaw::GatheredUnchecked) => self.believe(quorum),
+            _ if self.has(Flaw::AggregateUnchecked) => self.believe(quorum),
             Quorum::Notarization(notarization) => self.take_notarization(notarization),
             Quorum::Finalization(finalization) => self.take_finalization(finalization),
         };
@@ -180,7 +180,7 @@ impl Consensus {
         }
     }
 
-    /// Implements [`Flaw::GatheredUnchecked`].
+    /// Implements [`Flaw::AggregateUnchecked`].
     fn believe(&mut self, quorum: &Quorum) -> bool {
         match quorum.clone() {
             Quorum::Notarization(notarization) => self.accept_notarization(notarization),

@@ -216,7 +216,7 @@ impl Consensus {
         let Some(times) = times.or(is_direct.then_some(0)) else { return };
         let Some(view_response) = self.send_view_response(requester, nonce) else { return };
         let neighbour = self.route_to_validator(requester);
-        let (link, message) = (neighbour.unwrap_or(link), Message::Answer(view_response));
+        let (link, message) = (neighbour.unwrap_or(link), Message::ViewResponse(view_response));
         self.outputs.push_back(Output::Send { link, message });
         // A broadcast is only for a repeated request whose response others could have dropped.
         if times == 0 || neighbour.is_some_and(|link| self.is_validator_link(link)) {
@@ -226,7 +226,7 @@ impl Consensus {
         if let Some(attempt) =
             self.view_responses.may_broadcast(now, requester, reply_timeout, pause)
         {
-            let message = Message::Testimony(view_response);
+            let message = Message::BroadcastViewResponse(view_response);
             self.outputs.push_back(Output::Broadcast { message, attempt });
         }
     }
@@ -248,7 +248,8 @@ impl Consensus {
             .view_responses
             .may_relay(now, &view_response, validators, |asked| &mut asked.forwarded);
         if let Some(asked) = asked {
-            let (link, message) = (direct.unwrap_or(asked.link), Message::Answer(view_response));
+            let (link, message) =
+                (direct.unwrap_or(asked.link), Message::ViewResponse(view_response));
             self.outputs.push_back(Output::Send { link, message });
         }
     }

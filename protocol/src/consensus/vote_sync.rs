@@ -72,7 +72,7 @@ impl Consensus {
             VoteSummary { view, voters }
         });
         let held = List::new(held.collect()).expect("truncated above");
-        self.outputs.push_back(Output::Send { link, message: Message::Holdings(held) });
+        self.outputs.push_back(Output::Send { link, message: Message::VoteSummary(held) });
     }
 
     /// Sends a neighbour the votes that it lacks.

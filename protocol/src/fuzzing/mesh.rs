@@ -188,7 +188,7 @@ impl Scene {
                 Input::Remind { lane, author, message }
             }
             5 => Input::Forget { message },
-            6 => Input::Past { series: 0, below: choices.below(16) },
+            6 => Input::Obsolete { series: 0, below: choices.below(16) },
             _ => Input::Tick,
         };
         self.cluster.input(node, input);

@@ -83,7 +83,7 @@ impl Flaw {
         Self::DiceKeyKept,
         Self::LeaverStops,
         Self::VersionReused,
-        Self::GatheredUnchecked,
+        Self::AggregateUnchecked,
         Self::ClosingRepeated,
         Self::EarlyRecordsTrusted,
         Self::NothingEvicted,

@@ -159,8 +159,7 @@ pub enum Flaw {
     /// Every preparation of an epoch makes the same version of its dice key.
     VersionReused,
     /// An aggregated certificate is accepted without verifying its votes.
-    #[doc(alias = "AggregateUnchecked")]
-    GatheredUnchecked,
+    AggregateUnchecked,
     /// A closing block may name any epoch as the next one, including the current one.
     ClosingRepeated,
     /// Key generation records are accepted for any future version, and proposed without verifying

@@ -491,9 +491,9 @@ impl Follower {
         least: Height,
         answer: Response,
     ) -> Result<Verified, FollowError> {
-        let Response { subject, trail: header_chain, found } = answer;
+        let Response { query: answered, header_chain, found } = answer;
         let unproven = Err(FollowError::Unproven(Fault::BadBlock));
-        if subject != *query {
+        if answered != *query {
             return unproven;
         }
         // The end comes first: this response's headers may need the validators that it names.

@@ -52,8 +52,7 @@ pub struct Request {
     /// The height of the requester's latest header; 0 if it has none.
     pub above: Height,
     /// The requested data.
-    #[doc(alias = "query")]
-    pub subject: Query,
+    pub query: Query,
 }
 
 /// The data that a light node requests.
@@ -78,12 +77,12 @@ pub enum Query {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Response {
     /// The query of the request.
-    #[doc(alias = "query")]
-    pub subject: Query,
+    pub query: Query,
     /// The headers above the requested height, or only the latest one. `None` if the node has just
     /// started or fetched a snapshot, and is waiting for the next block.
-    #[doc(alias = "header_chain")]
-    pub trail: Option<HeaderChain>,
+    // The simulator draws fields in the order of their serde names, so saved runs depend on it.
+    #[serde(rename = "trail")]
+    pub header_chain: Option<HeaderChain>,
     /// The result. State entries refer to the state after the header chain's last block.
     pub found: Found,
 }

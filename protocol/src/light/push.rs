@@ -75,8 +75,9 @@ pub struct Push {
     /// The number of earlier pushes of the subscription.
     pub sequence: u64,
     /// The headers, ending with that of the block.
-    #[doc(alias = "header_chain")]
-    pub trail: HeaderChain,
+    // The simulator draws fields in the order of their serde names, so saved runs depend on it.
+    #[serde(rename = "trail")]
+    pub header_chain: HeaderChain,
     /// One proof for each subscribed key, in the subscription's order.
     pub entries: List<EntryProof, SUBSCRIBED_KEYS>,
     /// The receipts of newly settled rolls, oldest first.

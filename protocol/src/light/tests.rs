@@ -31,7 +31,7 @@ fn account(index: u16) -> Query {
 
 /// Returns the response of an honest full node with this chain.
 fn answer(net: &Net, request: Request) -> Response {
-    let found = match request.subject {
+    let found = match request.query {
         Query::Receipt { table, round, player } => {
             let receipt = net.rolls.material(table, round).and_then(|it| it.receipt(player));
             receipt.map_or_else(|none| Found::Nothing(none.into()), |it| Found::Receipt(it.into()))
@@ -45,7 +45,7 @@ fn answer(net: &Net, request: Request) -> Response {
 
 fn verify(follower: &mut Follower, net: &Net, query: Query) -> Result<Verified, VerifyError> {
     let least = follower.height();
-    let given = answer(net, Request { above: least, subject: query });
+    let given = answer(net, Request { above: least, query });
     follower.verify(&query, least, given)
 }
 
@@ -100,9 +100,9 @@ fn tampered_proof_is_rejected() {
     let mut net = Net::new(4, "light");
     net.roll();
     let query = account(1);
-    let honest = answer(&net, Request { above: Height(0), subject: query });
-    let stranger = answer(&net, Request { above: Height(0), subject: account(STRANGER) });
-    let other = answer(&net, Request { above: Height(0), subject: account(2) });
+    let honest = answer(&net, Request { above: Height(0), query });
+    let stranger = answer(&net, Request { above: Height(0), query: account(STRANGER) });
+    let other = answer(&net, Request { above: Height(0), query: account(2) });
     let (Found::Entry(entry, proof), Found::Entry(_, others)) = (&honest.found, &other.found)
     else {
         panic!("both have accounts")
@@ -138,8 +138,8 @@ fn tampered_proof_is_rejected() {
     );
     before.advance();
     let mut follower = Follower::new(net.ledger.genesis.clone());
-    let unsigned = answer(&before, Request { above: Height(0), subject: query });
-    assert_eq!(unsigned.trail, None);
+    let unsigned = answer(&before, Request { above: Height(0), query });
+    assert_eq!(unsigned.header_chain, None);
     let behind = Ok(Verified::Nothing(Unavailable::Behind));
     assert_eq!(follower.verify(&query, Height(0), unsigned), behind);
     // A stale response, for a node that knows a later height.
@@ -273,7 +273,7 @@ impl LightFixture {
         self.settle();
         self.pass(Duration::from_secs(30));
         let answers = self.light.said.drain(..).filter_map(|action| match action {
-            LightOutput::Answer { question: request, answer } if request == id => Some(answer),
+            LightOutput::Response { request, answer } if request == id => Some(answer),
             _ => None,
         });
         answers.collect()
@@ -313,19 +313,19 @@ fn forged_response_closes_link_and_query_is_retried() {
     };
     assert!(fixture.light.said.iter().any(blamed));
     let answer = Ok(Proven::Entry(header, entry));
-    assert!(fixture.light.said.contains(&LightOutput::Answer { question: id, answer }));
+    assert!(fixture.light.said.contains(&LightOutput::Response { request: id, answer }));
 }
 
 #[test]
 fn query_fails_without_an_honest_peer() {
     let mut fixture = LightFixture::new(&[enriching]);
-    assert_eq!(fixture.ask(account(2)), [Err(QueryError::Lied)]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::InvalidProofs)]);
     let mut fixture = LightFixture::new(&[]);
     assert_eq!(fixture.ask(account(2)), [Err(QueryError::NoNeighbour)]);
-    let mut fixture = LightFixture::new(&[|answer| Response { trail: None, ..answer }]);
-    assert_eq!(fixture.ask(account(2)), [Err(QueryError::Lack(Unavailable::Behind))]);
+    let mut fixture = LightFixture::new(&[|answer| Response { header_chain: None, ..answer }]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::Unavailable(Unavailable::Behind))]);
     // A response to another query is ignored, and is not a fault.
-    let mut fixture = LightFixture::new(&[|answer| Response { subject: account(1), ..answer }]);
+    let mut fixture = LightFixture::new(&[|answer| Response { query: account(1), ..answer }]);
     assert_eq!(fixture.ask(account(2)), [Err(QueryError::TooSlow)]);
 }
 

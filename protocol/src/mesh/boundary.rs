@@ -48,7 +48,7 @@ pub enum Input {
         lane: Lane,
         /// The author, if known. The message is not relayed to the author's neighbours.
         author: Option<PeerId>,
-        /// Its position in a series, if any; see [`Input::Past`].
+        /// Its position in a series, if any; see [`Input::Obsolete`].
         serial: Option<Serial>,
         /// The attempt counter, set by the originator. A relay passes it on unchanged.
         attempt: Attempt,
@@ -82,8 +82,7 @@ pub enum Input {
         message: Bytes,
     },
     /// Broadcasts of a series before this number are obsolete: queued ones are dropped.
-    #[doc(alias = "Obsolete")]
-    Past {
+    Obsolete {
         /// The series.
         series: u8,
         /// The lowest number that is not obsolete.

@@ -106,8 +106,9 @@ pub struct Receipt {
     /// The validators of its epoch, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
     /// The chain of headers after `header`, up to the block that a quorum signed.
-    #[doc(alias = "header_chain")]
-    pub trail: List<Header, MAX_HEADERS>,
+    // The simulator draws fields in the order of their serde names, so saved runs depend on it.
+    #[serde(rename = "trail")]
+    pub header_chain: List<Header, MAX_HEADERS>,
     /// The finalization of the header chain's last block, or of the throw's block if the header
     /// chain is empty.
     pub finalization: Finalization,

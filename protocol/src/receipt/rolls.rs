@@ -503,7 +503,7 @@ impl Material {
             },
             header: self.header,
             validators: self.validators,
-            trail: List::new(self.header_chain).expect("header chains are bounded"),
+            header_chain: List::new(self.header_chain).expect("header chains are bounded"),
             finalization: Arc::unwrap_or_clone(self.finalization),
             table,
             table_proof,

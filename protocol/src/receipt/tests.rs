@@ -89,7 +89,7 @@ fn another() -> (Net, Receipt) {
     net.is_signed = true;
     net.advance();
     let receipt = net.receipt(round, None);
-    assert!(receipt.trail.len() > 1);
+    assert!(receipt.header_chain.len() > 1);
     (net, receipt)
 }
 
@@ -352,8 +352,8 @@ fn each_part_of_another_receipt_fails_its_own_step() {
         of(Step::Finality, FailureReason::NoQuorum)
     );
     assert_eq!(
-        fails(&|receipt| receipt.trail = List::new(vec![b.header]).unwrap()),
-        of(Step::Finality, FailureReason::BrokenTrail(0))
+        fails(&|receipt| receipt.header_chain = List::new(vec![b.header]).unwrap()),
+        of(Step::Finality, FailureReason::BrokenHeaderChain(0))
     );
     assert_eq!(
         fails(&|receipt| receipt.claim.table = TableId(2)),
@@ -421,10 +421,10 @@ fn indirectly_finalized_roll_has_a_receipt() {
     net.advance();
     net.advance();
     let receipt = net.receipt(round, None);
-    assert_eq!(receipt.trail.len(), 3);
+    assert_eq!(receipt.header_chain.len(), 3);
     assert!(net.verify(&receipt).is_ok());
     let mut shorter = receipt.clone();
-    shorter.trail = List::new(receipt.trail[..2].to_vec()).unwrap();
+    shorter.header_chain = List::new(receipt.header_chain[..2].to_vec()).unwrap();
     let why = FailureReason::OtherBlock;
     assert_eq!(net.verify(&shorter).unwrap_err(), VerifyReceiptError { step: Step::Finality, why });
 }

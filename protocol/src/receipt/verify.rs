@@ -109,10 +109,9 @@ pub enum FailureReason {
     NotTheListed,
     /// The block's validators are not the trusted ones.
     NotTheTrusted,
-    /// The header at this index of the [header chain](Receipt::trail) does not extend the previous
-    /// one.
-    #[doc(alias = "BrokenHeaderChain")]
-    BrokenTrail(usize),
+    /// The header at this index of the [header chain](Receipt::header_chain) does not extend the
+    /// previous one.
+    BrokenHeaderChain(usize),
     /// The signatures are for a different block.
     OtherBlock,
     /// The signatures do not form a valid quorum.
@@ -136,8 +135,7 @@ pub enum FailureReason {
     /// The throw is not in the block.
     NotInTheBlock,
     /// The throw's transaction is malformed or has a bad signature.
-    #[doc(alias = "AuthenticationError")]
-    NotAuthentic(AuthenticationError),
+    Authentication(AuthenticationError),
     /// The transaction is not the throw of this roll.
     NotThisThrow,
     /// The coin shares are invalid.
@@ -364,14 +362,14 @@ impl Check<'_> {
         &self,
         validators: &ValidatorSet,
     ) -> Result<(Vec<ValidatorIndex>, String), FailureReason> {
-        let Receipt { header, trail: headers, finalization, .. } = self.receipt;
+        let Receipt { header, header_chain: headers, finalization, .. } = self.receipt;
         let mut last = header;
         for (index, next) in headers.iter().enumerate() {
             let is_child = next.parent.hash == last.hash() && next.parent.view == last.view;
             let is_next = (next.network, next.epoch) == (last.network, last.epoch)
                 && next.height == last.height.next();
             if !is_child || !is_next {
-                return Err(FailureReason::BrokenTrail(index));
+                return Err(FailureReason::BrokenHeaderChain(index));
             }
             last = next;
         }
@@ -468,7 +466,7 @@ impl Check<'_> {
             ));
         };
         let verified =
-            signed.clone().verify(header.network).map_err(FailureReason::NotAuthentic)?;
+            signed.clone().verify(header.network).map_err(FailureReason::Authentication)?;
         let transaction = verified.transaction();
         let this = Operation::Roll { table: claim.table, round: claim.round };
         if transaction.operation != this {
@@ -582,7 +580,7 @@ impl fmt::Display for FailureReason {
             Self::NotTheTrusted => {
                 formatter.write_str("the block's validators are not the trusted ones")
             }
-            Self::BrokenTrail(index) => {
+            Self::BrokenHeaderChain(index) => {
                 write!(formatter, "header {index} of the chain does not extend the previous one")
             }
             Self::OtherBlock => formatter.write_str("the signatures are for another block"),
@@ -598,10 +596,10 @@ impl fmt::Display for FailureReason {
             Self::KeySize => formatter.write_str("the dice key does not match the validators"),
             Self::BadKey(bad) => bad.fmt(formatter),
             Self::NotInTheBlock => formatter.write_str("the throw is not in the block"),
-            Self::NotAuthentic(AuthenticationError::Malformed(malformed)) => {
+            Self::Authentication(AuthenticationError::Malformed(malformed)) => {
                 write!(formatter, "the transaction is {malformed}")
             }
-            Self::NotAuthentic(AuthenticationError::BadSignature) => {
+            Self::Authentication(AuthenticationError::BadSignature) => {
                 formatter.write_str("the transaction is not signed by its sender")
             }
             Self::NotThisThrow => formatter.write_str("the transaction is not this roll"),

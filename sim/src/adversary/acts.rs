@@ -53,7 +53,9 @@ impl Hostile {
             }
             Act::Instead(mutation) => {
                 let false_end = match (mutation, outgoing.packet()) {
-                    (Mutation::Lie, Ok(sent)) => forge::false_end(sent, self.inner[0].state(), rng),
+                    (Mutation::FalseResponse, Ok(sent)) => {
+                        forge::false_end(sent, self.inner[0].state(), rng)
+                    }
                     _ => None,
                 };
                 match false_end.or_else(|| self.mutate(packet, mutation, rng)) {

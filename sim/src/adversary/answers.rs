@@ -43,13 +43,13 @@ impl Hostile {
             // It has relayed the transaction all the same.
             Packet::Reaction { id, .. } if id.0[0] % 2 == 0 => {
                 let reason = Reason::of(&RejectReason::Rejected(Rejection::NothingToTransfer));
-                Packet::Reaction { id: *id, reaction: SubmitStatus::Refused(reason) }
+                Packet::Reaction { id: *id, status: SubmitStatus::Refused(reason) }
             }
             Packet::Reaction { id, .. } => {
                 let mut other = Body::decode(&[0; 4]).ok()?;
                 other.rolls = List::new(vec![TableId(0)]).ok()?;
                 let (height, proof) = (self.inner[0].header().height, other.prove(0)?);
-                Packet::Reaction { id: *id, reaction: SubmitStatus::Final { height, proof } }
+                Packet::Reaction { id: *id, status: SubmitStatus::Final { height, proof } }
             }
             _ => return None,
         })
@@ -80,7 +80,7 @@ impl Hostile {
     pub(super) fn early_certificate(&mut self, rng: &mut Rng) -> Option<Packet> {
         let Block { header, justification, .. } = self.inner[0].block_as_leader()?;
         let (forger, heard) = (&self.forger, &*self.history.make_contiguous());
-        let aggregate = |quorum| Message::Gathered(Aggregate { by: forger.index(), quorum });
+        let aggregate = |quorum| Message::Aggregate(Aggregate { by: forger.index(), quorum });
         Some(Packet::Consensus(match rng.below(4) {
             0 => Message::Certificate(Certificate::Notarization(
                 forger.notarization(&header, heard, rng)?,
@@ -158,7 +158,7 @@ impl Forger {
         rng: &mut Rng,
     ) -> Option<Response> {
         let mut answer = real.clone();
-        match (&real.subject, &real.found) {
+        match (&real.query, &real.found) {
             (Query::Entry(key), Found::Entry(..)) if rng.below(3) > 0 => {
                 answer.found = self.false_entry(key, &real.found, state, rng)?;
             }
@@ -167,7 +167,10 @@ impl Forger {
             }
             // A light node distrusts a liar, so most forgeries are saved for its rarer queries.
             (Query::Headers, _) if rng.below(4) > 0 => return None,
-            _ => answer.trail = Some(self.forged_header_chain(real.trail.as_ref()?, rng)?),
+            _ => {
+                answer.header_chain =
+                    Some(self.forged_header_chain(real.header_chain.as_ref()?, rng)?)
+            }
         }
         Some(answer)
     }

@@ -192,7 +192,7 @@ impl Cheats {
         }
         let balance = actor.account(draft).unwrap_or_default().balance;
         let too_much = Chips(balance.0 + 1);
-        let has_reconfiguration = draft.entry(&StateKey::Council).is_some();
+        let has_reconfiguration = draft.entry(&StateKey::Reconfiguration).is_some();
         let game = table.and_then(|id| Some((id, table_at(draft, id)?)));
         Some(match (rng.below(16), game) {
             (0, _) => match rng.below(4) {

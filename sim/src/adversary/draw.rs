@@ -96,8 +96,8 @@ fn draw_focused(config: &mut RunConfig, rng: &mut Rng) -> Option<Aim> {
             // It returns about when both stages of key generation have timed out.
             let back_us = 2_500_000 + rng.below(1_000_000);
             config.workload.every_ms = 20;
-            let crash = TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
-            config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place: node })];
+            let crash = TimedFault::Crash { node, kept_permille: 0, lied: 0 };
+            config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { node })];
             config.dice_key = DiceKeySource::Chain;
             config.changes = config.changes.min(1);
             // An illegal block may contain a valid deal, which leaves nothing to complain about.

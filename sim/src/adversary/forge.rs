@@ -80,7 +80,7 @@ impl Forger {
             | Mutation::FalseComplaint
             | Mutation::OtherDeals => self.dealing(packet, mutation, state, history, rng)?,
             Mutation::Encoding => return Some(reencode(&self.encode(packet.clone()), rng)),
-            Mutation::Lie => forgery(packet, rng)?,
+            Mutation::FalseResponse => forgery(packet, rng)?,
             Mutation::NoShare => match packet {
                 Packet::Finalize { vote, .. } => Packet::Consensus(Message::Vote(*vote)),
                 _ => return None,
@@ -91,7 +91,7 @@ impl Forger {
             }
             Mutation::Usurped => self.usurped(history, rng)?,
             Mutation::Certificate => match packet {
-                Packet::Consensus(Message::Gathered(aggregate)) => {
+                Packet::Consensus(Message::Aggregate(aggregate)) => {
                     self.gathered(aggregate, history, rng)?
                 }
                 _ => self.certificate(vote_of(packet)?, history, rng)?,
@@ -194,7 +194,7 @@ impl Forger {
             | Mutation::Encoding
             | Mutation::NoShare
             | Mutation::Share
-            | Mutation::Lie
+            | Mutation::FalseResponse
             | Mutation::Shares
             | Mutation::Degree
             | Mutation::CopiedKey
@@ -293,7 +293,7 @@ impl Forger {
                 Quorum::Finalization(Finalization::forge(view, block, &votes)?)
             }
         };
-        Some(Packet::Consensus(Message::Gathered(Aggregate { by: aggregate.by, quorum })))
+        Some(Packet::Consensus(Message::Aggregate(Aggregate { by: aggregate.by, quorum })))
     }
 
     /// Returns an invalid certificate: with the node's own vote repeated, too few votes, votes that
@@ -345,7 +345,7 @@ pub(super) fn vote_of(packet: &Packet) -> Option<Vote> {
     match packet {
         Packet::Consensus(Message::Vote(vote)) | Packet::Finalize { vote, .. } => Some(*vote),
         Packet::Consensus(Message::Proposal(proposal)) => Some(proposal.vote),
-        Packet::Compact(compact) => Some(compact.headline.vote),
+        Packet::Compact(compact) => Some(compact.compact_proposal.vote),
         Packet::Consensus(_)
         | Packet::Share { .. }
         | Packet::AskShares { .. }

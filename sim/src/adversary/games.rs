@@ -48,8 +48,8 @@ impl Flood {
 
 /// Whether a block has rules with hosted games.
 pub(super) fn has_games(draft: &Draft<'_>) -> bool {
-    let reconfiguration = draft.entry(&StateKey::Council);
-    matches!(reconfiguration, Some(StateEntry::Council(it)) if it.rules >= rules::HOSTED)
+    let reconfiguration = draft.entry(&StateKey::Reconfiguration);
+    matches!(reconfiguration, Some(StateEntry::Reconfiguration(it)) if it.rules >= rules::HOSTED)
 }
 
 impl Cheats {

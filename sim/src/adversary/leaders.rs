@@ -33,7 +33,7 @@ pub(crate) const AGAINST_PROBATION: &[Strategy] = &[
         "keeps its block from the next leader, and votes to nullify that one's view",
         How::Rules(&[
             rule(On::Proposal, 1_000, Act::OnlyTo(Audience::AllButNextLeader)),
-            rule(On::Answer, 1_000, Act::Drop),
+            rule(On::BlockResponse, 1_000, Act::Drop),
             rule(On::Notarize, 1_000, Act::Instead(Mutation::Nullify)),
             // It would be evidence.
             rule(On::Finalize, 1_000, Act::Drop),

@@ -145,14 +145,16 @@ impl Forger {
             }
             Packet::Consensus(message) => Packet::Consensus(match message {
                 Message::Vote(old) => Message::Vote(vote(old)),
-                Message::Inquiry(view_request) => {
+                Message::ViewRequest(view_request) => {
                     let (requester, nonce, _): (_, Hash, Signature) = recast(&view_request)?;
                     let requester = author(requester);
                     let signature = recovery(encode(&(0_u32, requester, nonce)));
-                    Message::Inquiry(recast(&(requester, nonce, signature))?)
+                    Message::ViewRequest(recast(&(requester, nonce, signature))?)
                 }
-                Message::Testimony(old) => Message::Testimony(view_response(old)?),
-                Message::Answer(old) => Message::Answer(view_response(old)?),
+                Message::BroadcastViewResponse(old) => {
+                    Message::BroadcastViewResponse(view_response(old)?)
+                }
+                Message::ViewResponse(old) => Message::ViewResponse(view_response(old)?),
                 other => other,
             }),
             other => other,

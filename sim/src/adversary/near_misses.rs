@@ -36,7 +36,7 @@ fn near_miss(world: &World, node: usize, mut version: Option<u32>) -> Option<Cha
     }
     let mut leave: Vec<_> = council.marks.keys().copied().filter(|_| version.is_none()).collect();
     let mut join = Vec::new();
-    let player = world.places.iter().find(|it| !council.has(&it.keypair.peer()));
+    let player = world.nodes.iter().find(|it| !council.has(&it.keypair.peer()));
     match (root(world.run_config.seed).fork(&format!("near miss {node}")).below(3), player) {
         (0, _) => version = Some(rules::NEWEST + 1),
         (1, Some(player)) => join.push(ValidatorCard::new(&player.keypair, player.proof)),

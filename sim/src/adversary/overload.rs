@@ -45,7 +45,7 @@ pub(crate) fn account(genesis: &Genesis, node: usize) -> Address {
 
 /// Queues the messages that a hostile node sends at this poll.
 pub(crate) fn queue(world: &mut World, node: usize, poll: u64) {
-    let Some(Process::Hostile(hostile)) = &mut world.places[node].process else { return };
+    let Some(Process::Hostile(hostile)) = &mut world.nodes[node].process else { return };
     let links: Vec<LinkId> = hostile.links.keys().copied().collect();
     let Some(first) = links.first().copied() else { return };
     if poll.is_multiple_of(VIEW_REQUEST_POLLS) {
@@ -71,7 +71,7 @@ impl Hostile {
         let signed = encode(&(0_u32, requester, nonce));
         let signature = self.forger.keypair.sign(Domain::Recovery, &self.forger.context, &signed);
         let Some(view_request) = recast(&(requester, nonce, signature)) else { return };
-        let message = self.forger.encode(Packet::Consensus(Message::Inquiry(view_request)));
+        let message = self.forger.encode(Packet::Consensus(Message::ViewRequest(view_request)));
         self.queue(Outgoing { to: To::Whisper { link, attempt: Attempt::default() }, message });
     }
 

@@ -38,9 +38,9 @@ impl Hostile {
             }
             (Act::Attack(Attack::WeakCertificate), _) => weaken(message, rng),
             (Act::Attack(Attack::Fork), PushMessage::Push(push)) if rng.below(3) == 0 => {
-                let header_chain = self.forger.forged_header_chain(&push.trail, rng);
+                let header_chain = self.forger.forged_header_chain(&push.header_chain, rng);
                 header_chain.map(|header_chain| {
-                    PushMessage::Push(Box::new(Push { trail: header_chain, ..(**push).clone() }))
+                    PushMessage::Push(Box::new(Push { header_chain, ..(**push).clone() }))
                 })
             }
             _ => {

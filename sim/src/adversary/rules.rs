@@ -40,13 +40,11 @@ pub enum On {
     /// A certificate.
     Certificate,
     /// A certificate of the votes that it aggregated.
-    #[doc(alias = "Aggregate")]
-    Gathered,
+    Aggregate,
     /// Its status: current view and final height.
     Status,
-    /// A response to a peer's request.
-    #[doc(alias = "Response")]
-    Answer,
+    /// A response to a peer's request for blocks.
+    BlockResponse,
     /// A transaction of its own, or one that it repeats.
     Transaction,
     /// A message that it relays.
@@ -185,8 +183,7 @@ pub enum Mutation {
     /// The share of a coin is wrong.
     Share,
     /// A false status, or a modified response.
-    #[doc(alias = "FalseResponse")]
-    Lie,
+    FalseResponse,
     /// A deal with invalid shares for some members.
     Shares,
     /// A deal with a polynomial of another degree.
@@ -223,11 +220,11 @@ pub(super) fn is_about(on: On, packet: &Packet, to: To) -> bool {
         On::Vote => statement.is_some(),
         On::Share => matches!(packet, Packet::Finalize { .. } | Packet::Share { .. }),
         On::Certificate => {
-            matches!(packet, Packet::Consensus(Message::Certificate(_) | Message::Gathered(_)))
+            matches!(packet, Packet::Consensus(Message::Certificate(_) | Message::Aggregate(_)))
         }
-        On::Gathered => matches!(packet, Packet::Consensus(Message::Gathered(_))),
+        On::Aggregate => matches!(packet, Packet::Consensus(Message::Aggregate(_))),
         On::Status => matches!(packet, Packet::Consensus(Message::Status(_))),
-        On::Answer => {
+        On::BlockResponse => {
             matches!(packet, Packet::Consensus(Message::Block(_) | Message::Decided(_)))
         }
         On::Transaction => matches!(packet, Packet::Transaction(_)),

@@ -67,7 +67,7 @@ impl Stranding {
     /// Returns the response to send instead of `packet`, if that is about a stranded roll's receipt.
     pub(super) fn void_receipt(&self, packet: &Packet) -> Option<Packet> {
         let Packet::Light(answer) = packet else { return None };
-        let Query::Receipt { table, round, player: None } = answer.subject else { return None };
+        let Query::Receipt { table, round, player: None } = answer.query else { return None };
         let found = Found::Receipt(self.receipts.get(&(table, round))?.clone()?.into());
         Some(Packet::Light(Response { found, ..answer.clone() }))
     }

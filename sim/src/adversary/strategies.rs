@@ -108,7 +108,7 @@ pub const STRATEGIES: [Strategy; 59] = [
         "votes for a block that hardly any peer has, and does not hand it out",
         Rules(&[
             rule(On::Proposal, 700, OnlyTo(Audience::QuorumLessOne)),
-            rule(On::Answer, 900, Drop),
+            rule(On::BlockResponse, 900, Drop),
         ]),
     ),
     strategy(
@@ -176,7 +176,7 @@ pub const STRATEGIES: [Strategy; 59] = [
         Rules(&[
             rule(On::Certificate, 600, Late { least_ms: 500, most_ms: 6_000 }),
             rule(On::Certificate, 1_000, OnlyTo(Audience::One)),
-            rule(On::Answer, 700, Drop),
+            rule(On::BlockResponse, 700, Drop),
             rule(On::Relay, 700, Drop),
             rule(On::Finalize, 500, OnlyTo(Audience::One)),
         ]),
@@ -234,17 +234,20 @@ pub const STRATEGIES: [Strategy; 59] = [
         "sync-lies",
         "sends false statuses and epoch ends, and changed, late or no answers",
         Rules(&[
-            rule(On::Status, 500, Instead(Mutation::Lie)),
-            rule(On::Answer, 200, Instead(Mutation::Lie)),
-            rule(On::Answer, 400, Drop),
-            rule(On::Answer, 300, Late { least_ms: 100, most_ms: 3_000 }),
+            rule(On::Status, 500, Instead(Mutation::FalseResponse)),
+            rule(On::BlockResponse, 200, Instead(Mutation::FalseResponse)),
+            rule(On::BlockResponse, 400, Drop),
+            rule(On::BlockResponse, 300, Late { least_ms: 100, most_ms: 3_000 }),
         ]),
     ),
     strategy(
         24,
         "stonewall",
         "sends false statuses, so that lagging nodes ask it, and never answers",
-        Rules(&[rule(On::Status, 1_000, Instead(Mutation::Lie)), rule(On::Answer, 1_000, Drop)]),
+        Rules(&[
+            rule(On::Status, 1_000, Instead(Mutation::FalseResponse)),
+            rule(On::BlockResponse, 1_000, Drop),
+        ]),
     ),
     strategy(
         25,
@@ -256,7 +259,7 @@ pub const STRATEGIES: [Strategy; 59] = [
         26,
         "garbage",
         "sends random bytes",
-        Rules(&[rule(On::Vote, 40, Garbage), rule(On::Answer, 100, Garbage)]),
+        Rules(&[rule(On::Vote, 40, Garbage), rule(On::BlockResponse, 100, Garbage)]),
     ),
     strategy(27, "deaf", "ignores most messages", Rules(&[rule(On::Heard, 700, Drop)])),
     strategy(
@@ -427,10 +430,10 @@ pub const STRATEGIES: [Strategy; 59] = [
         "bad-gatherer",
         "does not say what the votes that it gathered add up to, or says it to few, late or wrongly",
         Rules(&[
-            rule(On::Gathered, 300, Drop),
-            rule(On::Gathered, 300, OnlyTo(Audience::Some)),
-            rule(On::Gathered, 300, Late { least_ms: 50, most_ms: 1_500 }),
-            rule(On::Gathered, 500, Instead(Mutation::Certificate)),
+            rule(On::Aggregate, 300, Drop),
+            rule(On::Aggregate, 300, OnlyTo(Audience::Some)),
+            rule(On::Aggregate, 300, Late { least_ms: 50, most_ms: 1_500 }),
+            rule(On::Aggregate, 500, Instead(Mutation::Certificate)),
         ]),
     ),
     strategy(
@@ -441,7 +444,7 @@ pub const STRATEGIES: [Strategy; 59] = [
             attack(On::Proposal, 220, Mutate),
             attack(On::Share, 100, Mutate),
             attack(On::Vote, 15, Mutate),
-            attack(On::Gathered, 100, Mutate),
+            attack(On::Aggregate, 100, Mutate),
             attack(On::Key, 200, Mutate),
             attack(On::Proof, 200, Mutate),
             attack(On::Response, 50, Mutate),
@@ -457,7 +460,7 @@ pub const STRATEGIES: [Strategy; 59] = [
         "sends certificates with a missing, repeated or wrongly signed vote, wherever they occur",
         Rules(&[
             attack(On::Proposal, 120, WeakCertificate),
-            attack(On::Gathered, 150, WeakCertificate),
+            attack(On::Aggregate, 150, WeakCertificate),
             attack(On::Proof, 300, WeakCertificate),
             attack(On::Response, 150, WeakCertificate),
             attack(On::View, 80, WeakCertificate),

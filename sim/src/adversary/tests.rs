@@ -74,7 +74,7 @@ fn light_node_accepts_real_and_rejects_forged_responses() {
     let (header, state, (validators, context)) = (*node.header(), node.state(), node.validators());
     let statement = Statement::Finalize { view: header.view, block: header.hash() };
     let sign = |index: u16| {
-        let keypair = &world.places[usize::from(index)].keypair;
+        let keypair = &world.nodes[usize::from(index)].keypair;
         statement.sign(ValidatorIndex(index), keypair, &context).into_inner()
     };
     let finalization = Finalization::forge(header.view, header.hash(), &[0, 1, 2].map(sign));
@@ -85,15 +85,15 @@ fn light_node_accepts_real_and_rejects_forged_responses() {
     let key = StateKey::Account(world.address(1).peer);
     let (entry, proof) = state.prove(&key).unwrap();
     let (query, found) = (Query::Entry(key), Found::Entry(Box::new(entry.clone()), proof));
-    let real = Response { subject: query, trail: Some(header_chain), found };
+    let real = Response { query, header_chain: Some(header_chain), found };
     let judge = |answer| Follower::new(world.genesis().clone()).verify(&query, Height(0), answer);
     assert!(matches!(judge(real.clone()), Ok(Verified::Proven(_))));
 
-    let forger = Forger::new(world.places[3].keypair.clone(), validators.clone(), context);
+    let forger = Forger::new(world.nodes[3].keypair.clone(), validators.clone(), context);
     let mut rng = Rng::new([1; 32]);
     let forged = (0..100).filter_map(|_| forger.light_answer(&real, state, &mut rng));
     let forged: Vec<Response> = forged.collect();
-    assert!(forged.iter().any(|it| it.trail != real.trail));
+    assert!(forged.iter().any(|it| it.header_chain != real.header_chain));
     assert!(forged.iter().any(|it| matches!(it.found, Found::Absent(_))));
     assert!(forged.iter().any(|it| matches!(it.found, Found::Entry(..)) && it.found != real.found));
     for answer in forged {

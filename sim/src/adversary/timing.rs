@@ -125,7 +125,7 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
             rule(On::Proposal, 1_000, HOLD),
             rule(On::Notarize, 1_000, Act::Drop),
             rule(On::Nullify, 1_000, Act::Drop),
-            rule(On::Answer, 1_000, Act::Drop),
+            rule(On::BlockResponse, 1_000, Act::Drop),
         ]),
     ),
     strategy(
@@ -137,7 +137,7 @@ pub(crate) const AGAINST_TIMEOUT: &[Strategy] = &[
             rule(On::Finalize, 1_000, Act::Drop),
             // Its own node counts those votes, and would hand out the finalizations.
             rule(On::Status, 1_000, Act::Drop),
-            rule(On::Answer, 1_000, Act::Drop),
+            rule(On::BlockResponse, 1_000, Act::Drop),
         ]),
     ),
 ];

@@ -36,7 +36,7 @@ impl Hostile {
         }
         let view = match packet {
             Packet::Consensus(Message::Certificate(certificate)) => certificate.view(),
-            Packet::Consensus(Message::Gathered(aggregate)) => aggregate.quorum.view(),
+            Packet::Consensus(Message::Aggregate(aggregate)) => aggregate.quorum.view(),
             Packet::Share { view, .. } => *view,
             _ => match forge::vote_of(packet) {
                 Some(vote) => vote.view(),

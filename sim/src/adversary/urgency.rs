@@ -30,7 +30,7 @@ impl Urgency {
     pub(super) fn forces(&self, strategy: &str, on: On) -> bool {
         let is_rare = matches!(
             on,
-            On::Proposal | On::Block | On::Gathered | On::Deal | On::Attest | On::Share
+            On::Proposal | On::Block | On::Aggregate | On::Deal | On::Attest | On::Share
         );
         (is_rare || self.includes_frequent) && self.strategies.contains(&strategy)
     }

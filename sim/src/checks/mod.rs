@@ -204,7 +204,7 @@ impl Checks {
     pub fn violate(&mut self, now: Time, check: Check, node: usize, message: String) {
         transcript::rule(&message);
         let (at, node) = (now.as_micros(), Some(node as u16));
-        self.violation.get_or_insert(Violation { at, check, place: node, message });
+        self.violation.get_or_insert(Violation { at, check, node, message });
     }
 
     /// Ends the checks that assume one chain. Violations found elsewhere are still reported.
@@ -444,7 +444,7 @@ impl Checks {
         node: usize,
         validator: ValidatorIndex,
     ) -> Option<usize> {
-        self.terms.at(node).place(validator)
+        self.terms.at(node).node(validator)
     }
 
     /// Checks a node's accusation of a validator.
@@ -463,7 +463,7 @@ impl Checks {
         self.overhears = true;
         self.terms.heard(node, &heard.vote, &self.faulty);
         let term = self.terms.at(node);
-        if term.place(heard.vote.voter).is_some_and(|voter| self.faulty.contains(&voter)) {
+        if term.node(heard.vote.voter).is_some_and(|voter| self.faulty.contains(&voter)) {
             let verdict = self.evidences.heard(node, heard, &term.validators, &term.context);
             self.judge(now, node, verdict);
         }

@@ -109,7 +109,7 @@ impl Checks {
         let proposer =
             if is_leader_sound || self.overhears { term.follows_leader(vote) } else { Ok(()) };
         let is_sampled = view.0.saturating_sub(term.base.0) % VERIFIED_VIEWS == 1;
-        let is_trusted = !is_sampled && term.place(vote.voter) == Some(node);
+        let is_trusted = !is_sampled && term.node(vote.voter) == Some(node);
         self.check_vote(epoch, vote, is_trusted).and(guards).and(proposer)
     }
 
@@ -128,7 +128,7 @@ impl Checks {
             return Err(Check::Certificate.broken(message));
         }
         self.tally.votes += 1;
-        let sound = term.place(vote.voter).is_some_and(|voter| !self.faulty.contains(&voter));
+        let sound = term.node(vote.voter).is_some_and(|voter| !self.faulty.contains(&voter));
         term.votes.seen(vote, sound)
     }
 
@@ -319,7 +319,7 @@ mod tests {
     fn vote(world: &World, voter: u16, signer: usize, block: u8) -> Vote {
         let (view, block, time) = (View(3), Hash([block; 32]), BlockTime(0));
         let context = Context { network: world.genesis().network(), epoch: Epoch(0) };
-        let keypair = &world.places[signer].keypair;
+        let keypair = &world.nodes[signer].keypair;
         let statement = Statement::Notarize { view, block, time };
         statement.sign(ValidatorIndex(voter), keypair, &context).into_inner()
     }
@@ -371,7 +371,7 @@ mod tests {
         let context = Context { network: world.genesis().network(), epoch: Epoch(0) };
         let statement = Statement::Notarize { view, block: Hash([7; 32]), time: BlockTime(0) };
         let [proposal, vote] = [0, 1].map(|voter| {
-            let keypair = &world.places[usize::from(voter)].keypair;
+            let keypair = &world.nodes[usize::from(voter)].keypair;
             statement.sign(ValidatorIndex(voter), keypair, &context).into_inner()
         });
         let closing = Closing {
@@ -379,7 +379,7 @@ mod tests {
             height: Height(0),
             epoch: Epoch(1),
             rules: 2,
-            validators: List::new(world.places.iter().map(|it| it.keypair.peer()).collect())
+            validators: List::new(world.nodes.iter().map(|it| it.keypair.peer()).collect())
                 .unwrap(),
         };
         let checks = &mut world.checks;

@@ -49,7 +49,7 @@ pub(super) struct Terms {
 
 impl Term {
     /// The node that is this validator.
-    pub(super) fn place(&self, validator: ValidatorIndex) -> Option<usize> {
+    pub(super) fn node(&self, validator: ValidatorIndex) -> Option<usize> {
         self.nodes.get(usize::from(validator.0)).copied()
     }
 
@@ -59,7 +59,7 @@ impl Term {
 
     /// The node that leads a view.
     pub(super) fn leader(&self, view: View) -> Option<usize> {
-        self.place(self.leader_index(view))
+        self.node(self.leader_index(view))
     }
 
     fn leader_index(&self, view: View) -> ValidatorIndex {
@@ -211,7 +211,7 @@ impl Terms {
     /// nodes. The same event may have ended the vote's epoch, so the signature decides which it is.
     pub(super) fn heard(&mut self, node: usize, vote: &Vote, unobserved: &BTreeSet<usize>) {
         for term in self.terms.iter_mut().take(self.present[node].0 as usize + 1) {
-            if term.place(vote.voter).is_some_and(|voter| unobserved.contains(&voter)) {
+            if term.node(vote.voter).is_some_and(|voter| unobserved.contains(&voter)) {
                 term.heard(vote);
             }
         }

@@ -89,8 +89,8 @@ pub struct Violation {
     /// The check.
     pub check: Check,
     /// The node, if it concerns one.
-    #[doc(alias = "node")]
-    pub place: Option<u16>,
+    #[serde(rename = "place")]
+    pub node: Option<u16>,
     /// A description of the violation.
     pub message: String,
 }
@@ -157,7 +157,7 @@ impl fmt::Display for Violation {
             self.at / 1_000_000,
             self.at % 1_000_000
         )?;
-        if let Some(node) = self.place {
+        if let Some(node) = self.node {
             write!(formatter, " at node {node}")?;
         }
         write!(formatter, ": {}", self.message)

@@ -177,5 +177,5 @@ impl Run {
 
 /// Returns the recording options for these outputs. Long runs show their progress.
 pub(super) fn watch<'a>(trace: Option<&'a Path>, html: Option<&Path>) -> Watch<'a> {
-    Watch { trace, timeline: html.map(|_| (0, u64::MAX)), told: Some(progress::show) }
+    Watch { trace, timeline: html.map(|_| (0, u64::MAX)), progress: Some(progress::show) }
 }

@@ -484,7 +484,7 @@ impl RunConfig {
     /// Returns the validators that lose their disk in the timeline.
     pub fn scripted_wipes(&self) -> BTreeSet<usize> {
         let wiped = self.timeline.iter().filter_map(|(_, fault)| {
-            let TimedFault::Wipe { place: node } = fault else { return None };
+            let TimedFault::Wipe { node } = fault else { return None };
             (*node < self.nodes).then_some(usize::from(*node))
         });
         wiped.collect()

@@ -101,8 +101,8 @@ pub fn timed_faults(config: &RunConfig, roles: &Roles, rng: &Rng) -> Vec<(u64, T
         // It leaves early, so that it misses as much as possible.
         let latest = end.saturating_sub(config.absent_ms * 1_000).min(500_000);
         let (at, node) = (rng.fork("absence").below(latest), node as u16);
-        plan.push((at, TimedFault::Crash { place: node, kept_permille: 1_000, lied: 0 }));
-        plan.push((at + config.absent_ms * 1_000, TimedFault::Restart { place: node }));
+        plan.push((at, TimedFault::Crash { node, kept_permille: 1_000, lied: 0 }));
+        plan.push((at + config.absent_ms * 1_000, TimedFault::Restart { node }));
     }
 
     let mut crashes = rng.fork("crashes");
@@ -114,49 +114,49 @@ pub fn timed_faults(config: &RunConfig, roles: &Roles, rng: &Rng) -> Vec<(u64, T
         let (kept_permille, down) = (crashes.below(1_001) as u32, crashes.below(2_000_000));
         for victim in sound.iter().copied().filter(|victim| all || *victim == node) {
             let node = victim as u16;
-            plan.push((at, TimedFault::Crash { place: node, kept_permille, lied: 0 }));
-            plan.push((at + down, TimedFault::Restart { place: node }));
+            plan.push((at, TimedFault::Crash { node, kept_permille, lied: 0 }));
+            plan.push((at + down, TimedFault::Restart { node }));
         }
     }
     let mut liars = rng.fork("liars");
     for node in &roles.liars {
         let (at, node) = (liars.below(stable.max(1)), *node as u16);
         let lied = 1 + liars.below(20) as u32;
-        plan.push((at, TimedFault::Crash { place: node, kept_permille: 0, lied }));
-        plan.push((at + liars.below(1_000_000), TimedFault::Restart { place: node }));
+        plan.push((at, TimedFault::Crash { node, kept_permille: 0, lied }));
+        plan.push((at + liars.below(1_000_000), TimedFault::Restart { node }));
     }
     let mut wipes = rng.fork("wipes");
     for node in roles.wiped.difference(&config.scripted_wipes()) {
         let (at, node) = (wipes.below(stable.max(1)), *node as u16);
-        plan.push((at, TimedFault::Wipe { place: node }));
-        plan.push((at + wipes.below(1_000_000), TimedFault::Restart { place: node }));
+        plan.push((at, TimedFault::Wipe { node }));
+        plan.push((at + wipes.below(1_000_000), TimedFault::Restart { node }));
     }
     let mut rot = rng.fork("rot");
     for node in &roles.rotten {
         let (at, node) = (rot.below(stable.max(1)), *node as u16);
         let permille = rot.below(1_000) as u32;
-        plan.push((at, TimedFault::Rot { place: node, permille }));
-        plan.push((at, TimedFault::Crash { place: node, kept_permille: 0, lied: 0 }));
-        plan.push((at + rot.below(1_000_000), TimedFault::Restart { place: node }));
+        plan.push((at, TimedFault::Rot { node, permille }));
+        plan.push((at, TimedFault::Crash { node, kept_permille: 0, lied: 0 }));
+        plan.push((at + rot.below(1_000_000), TimedFault::Restart { node }));
     }
     let mut unreadable = rng.fork("unreadable disks");
     for _ in 0..config.faults.unreadable_disks {
         let (at, node) = (unreadable.below(stable.max(1)), pick(&sound, &mut unreadable) as u16);
-        plan.push((at, TimedFault::Unreadable { place: node }));
+        plan.push((at, TimedFault::Unreadable { node }));
         let lasts = 500_000 + unreadable.below(4_000_000);
-        plan.push((at + lasts, TimedFault::Restart { place: node }));
+        plan.push((at + lasts, TimedFault::Restart { node }));
     }
     let mut full = rng.fork("full disks");
     for _ in 0..config.faults.full_disks {
         let (at, node) = (full.below(stable.max(1)), pick(&sound, &mut full) as u16);
-        plan.push((at, TimedFault::Full { place: node }));
-        plan.push((at + 500_000 + full.below(1_000_000), TimedFault::Restart { place: node }));
+        plan.push((at, TimedFault::Full { node }));
+        plan.push((at + 500_000 + full.below(1_000_000), TimedFault::Restart { node }));
     }
     let mut jumps = rng.fork("clock jumps");
     for _ in 0..config.faults.clock_jumps {
         let (at, node) = (jumps.below(end.max(1)), jumps.below(nodes) as u16);
         let by_ms = jumps.below(7_200_000) as i64 - 3_600_000;
-        plan.push((at, TimedFault::Jump { place: node, by_ms }));
+        plan.push((at, TimedFault::Jump { node, by_ms }));
     }
     let mut cuts = rng.fork("cuts");
     for id in 0..config.faults.cuts {
@@ -166,7 +166,7 @@ pub fn timed_faults(config: &RunConfig, roles: &Roles, rng: &Rng) -> Vec<(u64, T
     for nth in 0..config.faults.eclipses {
         // The first one begins when the absent node returns, and has to catch up.
         let returns = absentee.filter(|_| nth == 0).and_then(|node| {
-            let restart = TimedFault::Restart { place: node as u16 };
+            let restart = TimedFault::Restart { node: node as u16 };
             Some((plan.iter().find(|(_, fault)| *fault == restart)?.0, node))
         });
         let (at, victim) =

@@ -157,7 +157,7 @@ pub const CANARIES: &[Canary] = &[
         Setting { changes: 6, strategies: &["no-deal"], ..CALM },
     ),
     canary(
-        Flaw::GatheredUnchecked,
+        Flaw::AggregateUnchecked,
         "gathered-unchecked",
         50,
         Setting { gathers: true, strategies: &["bad-gatherer"], ..CALM },
@@ -403,7 +403,7 @@ impl Canary {
             | Flaw::ClosingForgives
             | Flaw::DiceKeyKept
             | Flaw::LeaverStops
-            | Flaw::GatheredUnchecked
+            | Flaw::AggregateUnchecked
             | Flaw::ClosingRepeated
             | Flaw::EarlyRecordsTrusted
             | Flaw::NothingEvicted

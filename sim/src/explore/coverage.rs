@@ -75,7 +75,7 @@ const RARE: &[&str] = &[
 /// Adds the rejections and faults of a finished run to its counters.
 pub(crate) fn collect(world: &mut World) {
     // All honest nodes share one set of counters, which outlives their processes.
-    let honest = (0..world.places.len()).filter(|index| !world.roles.byzantine.contains(index));
+    let honest = (0..world.nodes.len()).filter(|index| !world.roles.byzantine.contains(index));
     let node = honest.filter_map(|index| world.node(index)).next();
     for (name, count) in node.map(|node| node.coverage().take()).unwrap_or_default() {
         *world.counters.entry(name).or_default() += count;

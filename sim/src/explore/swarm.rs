@@ -330,8 +330,7 @@ mod tests {
     fn merging_drops_only_identical_runs() {
         let config = RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::dealt() };
         let passed = config.run().report;
-        let violation =
-            Violation { at: 0, check: Check::Dice, place: None, message: String::new() };
+        let violation = Violation { at: 0, check: Check::Dice, node: None, message: String::new() };
         let failed = RunReport { violation: Some(violation), ..passed.clone() };
         let larger = RunReport { config: RunConfig { nodes: 5, ..config }, ..passed.clone() };
         let summary = summary(&merge_reports(vec![passed.clone(), failed, larger, passed]));

@@ -120,7 +120,7 @@ impl Net {
     pub(super) fn request(&self, choices: &mut Choices<'_>) -> Packet {
         let status = self.victim().node().status();
         let table = TABLE;
-        let ask = |query| Packet::AskLight(light::Request { above: Height(0), subject: query });
+        let ask = |query| Packet::AskLight(light::Request { above: Height(0), query });
         match choices.below(8) {
             0 => Packet::Hello,
             1 => Packet::AskRotation,

@@ -181,9 +181,9 @@ impl Net {
         let key = match choices.below(4) {
             0 => return Packet::AskEnds(epoch),
             1 => StateKey::End(epoch),
-            2 => StateKey::Council,
+            2 => StateKey::Reconfiguration,
             _ => StateKey::Proposal(self.peer(other)),
         };
-        Packet::AskLight(Request { above: Height(0), subject: Query::Entry(key) })
+        Packet::AskLight(Request { above: Height(0), query: Query::Entry(key) })
     }
 }

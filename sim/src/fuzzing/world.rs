@@ -151,13 +151,13 @@ fn decision(choices: &mut Choices<'_>, config: &RunConfig, roles: &Roles) -> Opt
         6 | 7 => {
             let node = *roles.byzantine.first()? as u16;
             let (nth, choice) = (choices.below(256), choices.below(16) as u32);
-            Some(Decision::Choice { place: node, nth, choice })
+            Some(Decision::Choice { node, nth, choice })
         }
         8 => {
             let kept_permille = choices.below(5) as u32 * 250;
-            timed(choices, TimedFault::Crash { place: node, kept_permille, lied: 0 })
+            timed(choices, TimedFault::Crash { node, kept_permille, lied: 0 })
         }
-        9 => timed(choices, TimedFault::Restart { place: node }),
+        9 => timed(choices, TimedFault::Restart { node }),
         10 => {
             let side = choices.below(1 << config.node_count());
             let (left, right) =
@@ -170,15 +170,15 @@ fn decision(choices: &mut Choices<'_>, config: &RunConfig, roles: &Roles) -> Opt
             timed(choices, TimedFault::Cut { id, left, right, one_way, breaks })
         }
         _ => match choices.below(4) {
-            0 => timed(choices, TimedFault::Full { place: node }),
-            1 => timed(choices, TimedFault::Unreadable { place: node }),
+            0 => timed(choices, TimedFault::Full { node }),
+            1 => timed(choices, TimedFault::Unreadable { node }),
             2 => {
                 let by_ms = choices.below(1 << 23) as i64 - (1 << 22);
-                timed(choices, TimedFault::Jump { place: node, by_ms })
+                timed(choices, TimedFault::Jump { node, by_ms })
             }
             _ => {
                 let node = *roles.wiped.first()? as u16;
-                timed(choices, TimedFault::Wipe { place: node })
+                timed(choices, TimedFault::Wipe { node })
             }
         },
     }

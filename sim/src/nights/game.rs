@@ -161,7 +161,7 @@ impl Game {
     }
 
     pub(super) fn failure(&self, check: Check, machine: usize, message: String) -> Violation {
-        Violation { at: self.network.now.as_micros(), check, place: Some(machine as u16), message }
+        Violation { at: self.network.now.as_micros(), check, node: Some(machine as u16), message }
     }
 
     /// Returns tonight's table on the host's node, unless that is down or the table has closed.

@@ -152,12 +152,12 @@ impl Guest {
     fn read_outputs(&mut self, network: &mut Network) {
         for output in std::mem::take(&mut network.machines[self.machine].outputs) {
             match output {
-                LightOutput::Answer { question, answer } => {
-                    let request = self.requests.extract_if(.., |(id, ..)| *id == question).next();
+                LightOutput::Response { request: asked, answer } => {
+                    let request = self.requests.extract_if(.., |(id, ..)| *id == asked).next();
                     let Some((_, table, round)) = request else { continue };
                     let input = match &answer {
                         Ok(Proven::Receipt(receipt, _)) => GuestInput::Receipt(receipt),
-                        Err(QueryError::Lack(Unavailable::Unknown)) => {
+                        Err(QueryError::Unavailable(Unavailable::Unknown)) => {
                             GuestInput::NoRoll(table, round)
                         }
                         Ok(_) | Err(_) => GuestInput::Unavailable(table, round),

@@ -275,7 +275,7 @@ impl Network {
             LightOutput::Action(Action::KeepKeys(_)) => unreachable!("the network is open"),
             LightOutput::Keep(header) => machine.storage.header = Some(header),
             LightOutput::Action(Action::Notify(_))
-            | LightOutput::Answer { .. }
+            | LightOutput::Response { .. }
             | LightOutput::Submitted { .. } => machine.outputs.push(output),
         }
     }

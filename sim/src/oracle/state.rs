@@ -111,7 +111,10 @@ impl Comparison {
         }
         same("the reconfiguration", &state.reconfiguration(), &model.reconfiguration.as_ref())?;
         if let Some(reconfiguration) = &model.reconfiguration {
-            self.put(StateKey::Council, StateEntry::Council(Box::new(reconfiguration.clone())));
+            self.put(
+                StateKey::Reconfiguration,
+                StateEntry::Reconfiguration(Box::new(reconfiguration.clone())),
+            );
         }
         same("the number of ends", &state.ends().count(), &model.ends.len())?;
         for (epoch, end) in (0..).map(Epoch).zip(&model.ends) {

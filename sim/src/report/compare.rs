@@ -50,7 +50,7 @@ pub fn describe(one: &[Happening], other: &[Happening]) -> Option<String> {
 }
 
 fn line(happening: &Happening) -> String {
-    let Happening { at, kind, place: node, what, digest } = happening;
+    let Happening { at, kind, node, what, digest } = happening;
     match kind {
         Kind::Checkpoint => format!("{:>12} µs  checkpoint {what:016x}{digest:016x}", at),
         _ => format!("{at:>12} µs  node {node:<3} {kind:?} {what} [{digest:016x}]"),
@@ -64,7 +64,7 @@ mod tests {
     fn trace(length: u64, wrong_from: u64) -> Vec<Happening> {
         let digest = |at: u64| if at >= wrong_from { at + 1_000 } else { at };
         (0..length)
-            .map(|at| Happening { at, kind: Kind::Tick, place: 0, what: 0, digest: digest(at) })
+            .map(|at| Happening { at, kind: Kind::Tick, node: 0, what: 0, digest: digest(at) })
             .collect()
     }
 

@@ -66,7 +66,7 @@ impl<'a> Lobby<'a> {
         Some(Self {
             network: world.genesis().network(),
             now: oracle.header(oracle.height())?.time,
-            keypair: &world.places[node].keypair,
+            keypair: &world.nodes[node].keypair,
             own,
             balance: state.account(&own.peer).unwrap_or_default().balance,
             people: (0..world.run_config.member_count()).map(|it| world.address(it)).collect(),

@@ -59,11 +59,11 @@ fn burst(world: &mut World, node: usize) {
     let sender = world.address(node);
     let account = world.state_seen_by(node).and_then(|state| state.account(&sender.peer));
     let Some(account) = account else { return };
-    let expires = Height(world.places[node].height.0 + limits::EXPIRY_BLOCKS / 2);
+    let expires = Height(world.nodes[node].height.0 + limits::EXPIRY_BLOCKS / 2);
     for nonce in (1..=BURST).map(|step| Nonce(account.nonce.0 + step)) {
         let operation = Operation::Transfer { to: world.address(0), amount: Chips(1) };
         let transaction = Transaction { sender, nonce, expires, operation };
-        let verified = transaction.sign(&world.places[node].keypair, world.genesis().network());
+        let verified = transaction.sign(&world.nodes[node].keypair, world.genesis().network());
         world.submit(node, Command::Submit(verified.signed().clone()));
     }
     world.count("light node sent a burst");

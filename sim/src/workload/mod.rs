@@ -139,7 +139,7 @@ impl Player {
             None => node,
         };
         if workload.crowd > 0 {
-            let payer = (0..world.places.len()).find(|node| !world.roles.is_faulty(*node));
+            let payer = (0..world.nodes.len()).find(|node| !world.roles.is_faulty(*node));
             self.crowd.grow(world, payer.unwrap_or(0), workload.crowd);
             // The others act less often, which keeps the run short.
             if rng.fork("crowd").below(8) > 0 {
@@ -219,7 +219,7 @@ impl Player {
         if state.account(&me).is_none() {
             return;
         }
-        let newcomer = world.places[..world.run_config.member_count()].iter().enumerate().find_map(
+        let newcomer = world.nodes[..world.run_config.member_count()].iter().enumerate().find_map(
             |(other, it)| {
                 let unknown = state.account(&it.keypair.peer()).is_none();
                 unknown.then(|| world.address(other))
@@ -313,7 +313,7 @@ pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
                 ROLL_TIMEOUT.as_secs()
             );
             let at = world.now.as_micros();
-            return Err(Violation { at, check: Check::Vacuous, place: None, message });
+            return Err(Violation { at, check: Check::Vacuous, node: None, message });
         }
         world.run_until(world.now + POLL_INTERVAL)?;
         if rolls(world) > made {
@@ -335,7 +335,7 @@ fn change_keys(world: &mut World, index: usize, rng: &mut Rng) {
         Some(rotation) => Command::Endorse { rotation: rotation.id },
         None if rng.below(4) > 0 => return,
         None => {
-            let with = world.places.iter().map(|it| it.keypair.peer()).collect();
+            let with = world.nodes.iter().map(|it| it.keypair.peer()).collect();
             Command::Rotate { without: Vec::new(), with }
         }
     };
@@ -437,5 +437,5 @@ fn draw_kind(workload: &Workload, rng: &mut Rng) -> Kind {
 /// Returns the heights of all running nodes.
 pub fn heights(world: &World) -> impl Iterator<Item = (usize, Height)> + '_ {
     let up = |node: &usize| world.node(*node).is_some();
-    (0..world.places.len()).filter(up).map(|node| (node, world.places[node].height))
+    (0..world.nodes.len()).filter(up).map(|node| (node, world.nodes[node].height))
 }

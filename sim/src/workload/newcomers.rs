@@ -56,7 +56,7 @@ impl Newcomers {
         self.payer = (self.payer + 1) % world.run_config.full_node_count();
         let can_pay = world.is_sound(self.payer)
             && has_account(world, self.payer)
-            && world.places[self.payer].commands.len() < MAX_PENDING;
+            && world.nodes[self.payer].commands.len() < MAX_PENDING;
         if can_pay {
             self.paid.insert(node, world.now);
             world.count("newcomer joined");

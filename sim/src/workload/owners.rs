@@ -224,7 +224,7 @@ impl Owners {
         let due = self.due_rules(world);
         if state.rules() < due {
             // Nodes get the first rules by themselves.
-            if due <= self.first_rules && world.places[chief].height == Height(0) {
+            if due <= self.first_rules && world.nodes[chief].height == Height(0) {
                 return;
             }
             return self.upgrade(world, due);
@@ -305,7 +305,7 @@ impl Owners {
                 None if repeats => world.now.as_micros() / REPEAT_US,
                 None => 0,
             };
-            let (life, epoch) = (world.places[index].life, state.meta().epoch);
+            let (life, epoch) = (world.nodes[index].life, state.meta().epoch);
             if self.asked.insert((index, life, version, (epoch, attempt))) {
                 let is_repeated = !self.requested.insert((index, version));
                 world.diagnosis.operator_step(if version <= self.first_rules {
@@ -339,7 +339,7 @@ fn withdraw(world: &mut World, chief: usize, rng: &mut Rng) {
 pub(crate) fn chief(world: &World) -> Option<usize> {
     let runs = |node: &usize| world.is_sound(*node) && world.node(*node).is_some();
     let nodes = 0..world.run_config.full_node_count();
-    nodes.filter(runs).max_by_key(|node| world.places[*node].height)
+    nodes.filter(runs).max_by_key(|node| world.nodes[*node].height)
 }
 
 fn node_of(world: &World, peer: &PeerId) -> Option<usize> {
@@ -365,13 +365,13 @@ fn asks(
     let proposal = state.proposals().find(|(_, proposal)| proposal.change == wish.change);
     let Some((proposer, proposal)) = proposal else {
         let sound = nodes.into_iter().find(|node| {
-            world.is_sound(*node) && reconfiguration.has(&world.places[*node].keypair.peer())
+            world.is_sound(*node) && reconfiguration.has(&world.nodes[*node].keypair.peer())
         });
         let propose = |node| (node, Operation::Propose { change: Box::new(wish.change.clone()) });
         return sound.map(propose).into_iter().collect();
     };
     let said = |node: usize| {
-        let peer = world.places[node].keypair.peer();
+        let peer = world.nodes[node].keypair.peer();
         if state.account(&peer).is_none() {
             let to = world.address(node);
             return Some((chief, Operation::Transfer { to, amount: WELCOME }));
@@ -395,7 +395,7 @@ fn draw(
     let present: Vec<PeerId> = reconfiguration.peers().collect();
     let nodes: Vec<usize> = (0..world.run_config.full_node_count()).collect();
     let (inside, mut outside): (Vec<usize>, Vec<usize>) =
-        nodes.into_iter().partition(|node| present.contains(&world.places[*node].keypair.peer()));
+        nodes.into_iter().partition(|node| present.contains(&world.nodes[*node].keypair.peer()));
     let outcasts = world.roles.outcasts(&world.run_config);
     let absentee = world.roles.absentee(&world.run_config);
     outside.retain(|node| {
@@ -415,9 +415,9 @@ fn draw(
         if next.is_empty() || leave.len() + join.len() == 0 || bad > (next.len() - 1) / 3 {
             continue;
         }
-        let peer = |node: usize| world.places[node].keypair.peer();
+        let peer = |node: usize| world.nodes[node].keypair.peer();
         let card = |node: usize| {
-            let node = &world.places[node];
+            let node = &world.nodes[node];
             ValidatorCard::new(&node.keypair, node.proof)
         };
         return Change {

@@ -14,7 +14,7 @@ const NAME: &str = "rush";
 
 /// Lets the first honest player open the tables or, once most have no bets, bet at those.
 pub(super) fn play(world: &mut World) {
-    let node = (0..world.places.len()).find(|it| !world.roles.is_faulty(*it)).unwrap_or(0);
+    let node = (0..world.nodes.len()).find(|it| !world.roles.is_faulty(*it)).unwrap_or(0);
     let Some(state) = world.state_seen_by(node).filter(|it| it.rules() >= rules::HOSTED) else {
         return;
     };

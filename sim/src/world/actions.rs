@@ -23,7 +23,7 @@ pub(super) const fn most(links: usize) -> usize {
 impl World {
     /// Executes the actions of a process, and checks it.
     pub(super) fn drain_actions(&mut self, index: usize) {
-        self.drain_remaining_actions(index, self.places[index].height, 0);
+        self.drain_remaining_actions(index, self.nodes[index].height, 0);
     }
 
     /// Like [`Self::drain_actions`], if this many `actions` of the event have been executed, and the
@@ -40,7 +40,7 @@ impl World {
             return self.rearm(index);
         }
         self.release_packets(index);
-        while let Some(action) = self.places[index].process.as_mut().and_then(Process::poll) {
+        while let Some(action) = self.nodes[index].process.as_mut().and_then(Process::poll) {
             actions += 1;
             self.execute(index, action);
             self.release_packets(index);
@@ -51,17 +51,17 @@ impl World {
         self.check_withheld(index);
         self.count_exceeded_budgets(index);
         self.start_jobs(index);
-        if self.places[index].process.is_some() {
+        if self.nodes[index].process.is_some() {
             self.checks.came_to_rest(self.now, index);
         }
         if actions > most(self.network.pairs_of(index).len()) {
             self.violate(Check::Bounds, index, format!("one event caused {actions} actions"));
         }
-        if self.places[index].height > before
+        if self.nodes[index].height > before
             && self.is_sound(index)
-            && let Some(node) = self.places[index].process.as_ref().and_then(Process::node)
+            && let Some(node) = self.nodes[index].process.as_ref().and_then(Process::node)
         {
-            self.checks.state(self.now, index, self.places[index].height, node.state());
+            self.checks.state(self.now, index, self.nodes[index].height, node.state());
             self.owners.observe(&self.checks, node.state());
             // A withdrawn transaction is not pending, and has a result once its nonce is used.
             let is_lost = |id: &&CommandId| {
@@ -72,12 +72,12 @@ impl World {
                     && !node.is_replaced(id)
                     && self.contested.get(*id).is_none_or(is_used)
             };
-            if let Some(id) = self.places[index].commands.keys().find(is_lost) {
+            if let Some(id) = self.nodes[index].commands.keys().find(is_lost) {
                 let message = format!("it has dropped command {} without a result", id.short());
                 self.checks.violate(self.now, Check::Client, index, message);
             }
             if self.run_config.light > 0 {
-                self.beliefs.executed(self.places[index].height, node.state());
+                self.beliefs.executed(self.nodes[index].height, node.state());
                 self.check_beliefs();
             }
             self.check_first_rules(index);
@@ -92,7 +92,7 @@ impl World {
     /// Passes a sound node's explanations to the report and the page.
     fn diagnose(&mut self, index: usize) {
         let is_sound = self.is_sound(index) || self.has_branches();
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let Some(Process::Honest(node)) = it.process.as_mut().filter(|_| is_sound) else { return };
         while let Some(diagnostic) = node.poll_diagnostic() {
             self.diagnosis.record(self.now, node, &diagnostic);
@@ -104,7 +104,7 @@ impl World {
     /// Passes what a process did internally to the checks and the recorder.
     fn observe(&mut self, index: usize) {
         let has_branches = self.has_branches();
-        match &mut self.places[index].process {
+        match &mut self.nodes[index].process {
             Some(Process::Hostile(hostile)) => {
                 for ((strategy, what), times) in hostile.take_followed() {
                     *self.counters.entry(what).or_default() += times;
@@ -166,14 +166,14 @@ impl World {
             Action::Persist { position, record } => self.persist(node, position, record),
             Action::Load { key } => {
                 self.digest.word(6);
-                let Ok(bytes) = self.places[node].disk.load(&key) else {
+                let Ok(bytes) = self.nodes[node].disk.load(&key) else {
                     // A driver stops if it cannot read its journal.
                     self.count("read error");
                     self.lose_unsynced(node, Crash::default());
                     return self.stop(node);
                 };
-                let now = self.places[node].clock.local(self.now);
-                if let Some(process) = &mut self.places[node].process {
+                let now = self.nodes[node].clock.local(self.now);
+                if let Some(process) = &mut self.nodes[node].process {
                     process.handle(now, Event::Loaded { key, bytes }, &mut self.decisions);
                 }
             }
@@ -191,7 +191,7 @@ impl World {
             }
             Action::KeepKeys(keys) => {
                 if let Ok(keys) = StoredKeys::decode(&keys) {
-                    self.places[node].keys = keys;
+                    self.nodes[node].keys = keys;
                 }
             }
             Action::Notify(notice) => self.on_notice(node, notice),
@@ -231,7 +231,7 @@ impl World {
             Notice::Finalized { height, view, hash, transactions, .. } => {
                 self.note(Kind::Finalized, node, view.0);
                 self.digest.bytes(&hash.0);
-                self.places[node].height = height;
+                self.nodes[node].height = height;
                 if sound {
                     self.checks.finalized(self.now, node, height, view, hash);
                     self.checks.tally.transactions += u64::from(transactions);
@@ -263,7 +263,7 @@ impl World {
                 self.count("peer blamed");
                 self.recorder.say(self.now, node, || format!("blames {peer:?}: {fault:?}"));
                 let culprit = peer
-                    .and_then(|peer| self.places.iter().position(|it| it.keypair.peer() == peer));
+                    .and_then(|peer| self.nodes.iter().position(|it| it.keypair.peer() == peer));
                 if sound && let Some(culprit) = culprit {
                     self.checks.blamed(self.now, node, culprit, fault);
                 }
@@ -273,19 +273,19 @@ impl World {
                 self.recorder
                     .say(self.now, node, || format!("{suspicion} by {peer:?}: {response}"));
                 let suspect = peer
-                    .and_then(|peer| self.places.iter().position(|it| it.keypair.peer() == peer));
+                    .and_then(|peer| self.nodes.iter().position(|it| it.keypair.peer() == peer));
                 if sound && let Some(suspect) = suspect {
                     self.checks.suspected(self.now, node, suspect, suspicion);
                 }
             }
             Notice::Done { id, .. } => {
                 self.count("command done");
-                self.places[node].commands.remove(&id);
+                self.nodes[node].commands.remove(&id);
             }
             Notice::Failed { id, rejection } => {
                 self.count("command failed");
                 self.recorder.say(self.now, node, || format!("command fails: {rejection}"));
-                self.places[node].commands.remove(&id);
+                self.nodes[node].commands.remove(&id);
             }
             Notice::Rolled { table, round, dice, view } => {
                 self.note(Kind::Rolled, node, view.0);

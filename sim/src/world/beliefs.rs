@@ -183,6 +183,6 @@ mod tests {
         let ahead = Height(world.beliefs.height().0 + 2);
         assert_eq!(caught(world, ahead, Belief::Block(Hash([1; 32]))), None);
         let violation = world.run_until(Time::from_micros(3_000_000)).unwrap_err();
-        assert_eq!((violation.check, violation.place), (Check::Agreement, Some(LIGHT as u16)));
+        assert_eq!((violation.check, violation.node), (Check::Agreement, Some(LIGHT as u16)));
     }
 }

@@ -103,7 +103,7 @@ impl World {
     }
 
     fn should_hold(&mut self, index: usize, link: LinkId) -> bool {
-        let Some(Process::Honest(node)) = &mut self.places[index].process else { return false };
+        let Some(Process::Honest(node)) = &mut self.nodes[index].process else { return false };
         node.should_hold_frames(link)
     }
 
@@ -117,7 +117,7 @@ impl World {
         if !self.run_config.is_scaled(Scaled::Budgets) {
             return;
         }
-        let Some(Process::Honest(node)) = &mut self.places[index].process else { return };
+        let Some(Process::Honest(node)) = &mut self.nodes[index].process else { return };
         let watched = &mut self.budgets.re_signed;
         for id in node.take_gossiped_transactions() {
             if watched.get_mut(&id).is_some_and(|relayers| !relayers.insert(index)) {
@@ -137,7 +137,7 @@ impl World {
         {
             return;
         }
-        let Some(Process::Honest(node)) = &self.places[index].process else { return };
+        let Some(Process::Honest(node)) = &self.nodes[index].process else { return };
         let exceeded: Vec<_> = node.exceeded_budgets().collect();
         let before = self.budgets.exceeded.insert(index, exceeded.clone()).unwrap_or_default();
         for (peer, budget) in exceeded.into_iter().filter(|it| !before.contains(it)) {

@@ -14,7 +14,7 @@ impl World {
     /// Notes a command if it is a chat line.
     pub(super) fn note_chat(&mut self, node: usize, command: &Command) {
         if let Command::Say { words, .. } = command {
-            self.chat.push((self.places[node].keypair.peer(), words.clone()));
+            self.chat.push((self.nodes[node].keypair.peer(), words.clone()));
         }
     }
 
@@ -23,7 +23,7 @@ impl World {
         self.count("line of chat");
         let is_written =
             self.chat.iter().any(|(from, words)| (from, words) == (&line.from, &line.words));
-        let author = self.places.iter().position(|it| it.keypair.peer() == line.from);
+        let author = self.nodes.iter().position(|it| it.keypair.peer() == line.from);
         if !is_written && self.is_sound(node) && author.is_some_and(|it| self.is_sound(it)) {
             self.violate(Check::Client, node, "it shows a forged chat line".to_owned());
         }

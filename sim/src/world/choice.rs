@@ -74,8 +74,8 @@ impl World {
         let up = (0..self.network.pairs()).map(|pair| self.network.pair(pair)).filter(|it| it.up);
         let links: Links =
             up.map(|it| (it.ends[0].min(it.ends[1]), it.ends[0].max(it.ends[1]))).collect();
-        let honest: BTreeSet<usize> = (0..self.places.len())
-            .filter(|it| self.places[*it].process.is_some() && !self.roles.byzantine.contains(it))
+        let honest: BTreeSet<usize> = (0..self.nodes.len())
+            .filter(|it| self.nodes[*it].process.is_some() && !self.roles.byzantine.contains(it))
             .filter(|it| self.run_config.node_kind(*it) != NodeKind::Light)
             .collect();
         let count = |node: &usize| {
@@ -92,9 +92,9 @@ impl World {
 
     /// Starts a dial, which ends after a while.
     pub(super) fn dials(&mut self, node: usize, endpoint: Endpoint) {
-        if self.nodes_choose() || self.places[node].client.dials_itself {
+        if self.nodes_choose() || self.nodes[node].client.dials_itself {
             let at = Time::from_micros(self.now.as_micros() + DIAL_MICROS);
-            let life = self.places[node].life;
+            let life = self.nodes[node].life;
             self.queue.push(at, Step::Dialled { node: node as u32, life, endpoint });
         }
     }
@@ -102,10 +102,10 @@ impl World {
     /// Ends a dial with a link, or with a failure if the other node is down, out of reach or
     /// already linked.
     pub(super) fn dialled(&mut self, node: usize, life: u32, endpoint: Endpoint) {
-        if self.places[node].life != life {
+        if self.nodes[node].life != life {
             return;
         }
-        let there = node_at(&endpoint).filter(|there| *there < self.places.len());
+        let there = node_at(&endpoint).filter(|there| *there < self.nodes.len());
         let joins = |pair: &&usize| there.is_some_and(|it| self.network.pair(**pair).joins(it));
         let pair = self.network.pairs_of(node).iter().find(joins).copied();
         if pair.is_some_and(|pair| self.link(pair, node)) {

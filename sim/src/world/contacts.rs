@@ -43,7 +43,7 @@ pub(super) fn require_contacts(world: &mut World, core: &BTreeSet<usize>) -> Res
     };
     let latency_us = world.run_config.link.latency.most();
     let link_us = DIAL_MICROS + LINK_MESSAGES * latency_us + SLACK_US;
-    world.places[light].client.dials_itself = true;
+    world.nodes[light].client.dials_itself = true;
     world.leave(light);
     world.give(light, Event::Discovered { endpoint: endpoint(friend) });
     world.run_for(link_us)?;
@@ -67,7 +67,7 @@ pub(super) fn require_contacts(world: &mut World, core: &BTreeSet<usize>) -> Res
         world.run_for(LOOK_EVERY_US)?;
     }
     world.count("light node found a validator");
-    world.places[light].client.dials_itself = false;
+    world.nodes[light].client.dials_itself = false;
     world.network.pairs_of(light).to_vec().into_iter().for_each(|pair| world.dial(pair));
     Ok(())
 }

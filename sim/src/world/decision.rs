@@ -36,11 +36,11 @@ pub enum Decision {
         /// The fault.
         fault: TimedFault,
     },
-    /// A choice of a hostile node or, if `place` is 65535, a step of a script.
+    /// A choice of a hostile node or, if `node` is 65535, a step of a script.
     Choice {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
         /// Number of its earlier choices.
         nth: u64,
         /// The action, as its strategy defines it. 0 is honest behaviour and is never recorded.
@@ -67,8 +67,8 @@ pub enum TimedFault {
     /// A process crashes.
     Crash {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
         /// Share of the records not yet durable that survive, in thousandths.
         kept_permille: u32,
         /// Number of records that are lost although the disk had reported them as durable.
@@ -77,34 +77,34 @@ pub enum TimedFault {
     /// A process crashes and its disk is lost.
     Wipe {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
     },
     /// A disk is full.
     Full {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
     },
     /// A disk becomes unreadable. A process that tries to read it stops.
     Unreadable {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
     },
     /// A durable record is corrupted, which its checksum reveals when it is read.
     Rot {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
         /// The record's position, as the share of older records in thousandths.
         permille: u32,
     },
     /// A process restarts, and its disk is repaired.
     Restart {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
     },
     /// A partition: frames from `left` to `right` are stopped and, unless `one_way`, those back
     /// too.
@@ -128,8 +128,8 @@ pub enum TimedFault {
     /// A wall clock jumps.
     Jump {
         /// The node.
-        #[doc(alias = "node")]
-        place: u16,
+        #[serde(rename = "place")]
+        node: u16,
         /// Size of the jump, in milliseconds.
         by_ms: i64,
     },
@@ -139,7 +139,7 @@ impl Decision {
     /// Returns the number and the encoding of a script's step.
     pub(crate) const fn as_script_step(&self) -> Option<(u64, u32)> {
         match *self {
-            Self::Choice { place: SCRIPT, nth, choice } => Some((nth, choice)),
+            Self::Choice { node: SCRIPT, nth, choice } => Some((nth, choice)),
             Self::Choice { .. } | Self::Frame { .. } | Self::Timed { .. } => None,
         }
     }
@@ -149,15 +149,15 @@ impl Decision {
     pub fn is_among(&mut self, nodes: u16) -> bool {
         match self {
             Self::Frame { from, to, .. } => *from < nodes && *to < nodes,
-            Self::Choice { place: node, .. } => *node < nodes || *node == SCRIPT,
+            Self::Choice { node, .. } => *node < nodes || *node == SCRIPT,
             Self::Timed { fault, .. } => match fault {
-                TimedFault::Crash { place: node, .. }
-                | TimedFault::Wipe { place: node }
-                | TimedFault::Full { place: node }
-                | TimedFault::Unreadable { place: node }
-                | TimedFault::Rot { place: node, .. }
-                | TimedFault::Restart { place: node }
-                | TimedFault::Jump { place: node, .. } => *node < nodes,
+                TimedFault::Crash { node, .. }
+                | TimedFault::Wipe { node }
+                | TimedFault::Full { node }
+                | TimedFault::Unreadable { node }
+                | TimedFault::Rot { node, .. }
+                | TimedFault::Restart { node }
+                | TimedFault::Jump { node, .. } => *node < nodes,
                 TimedFault::Cut { left, right, .. } => {
                     left.retain(|node| *node < nodes);
                     right.retain(|node| *node < nodes);
@@ -209,7 +209,7 @@ impl Decisions {
                     frames.entry((*from, *to, *nth)).or_default().push(*fault);
                 }
                 Decision::Timed { at, fault } => timed.push((*at, fault.clone())),
-                Decision::Choice { place: node, nth, choice } => {
+                Decision::Choice { node, nth, choice } => {
                     choices.insert((*node, *nth), *choice);
                 }
             }
@@ -246,7 +246,7 @@ impl Decisions {
             Source::Drawn => {
                 let choice = draw(rng);
                 if choice != 0 {
-                    self.made.push(Decision::Choice { place: node, nth: key.1, choice });
+                    self.made.push(Decision::Choice { node, nth: key.1, choice });
                 }
                 choice
             }
@@ -275,7 +275,7 @@ impl Decisions {
     /// Records a drawn step of a script. Returns its number.
     pub(crate) fn add_script_step(&mut self, choice: u32) -> u64 {
         let nth = self.script_steps().len() as u64;
-        self.made.push(Decision::Choice { place: SCRIPT, nth, choice });
+        self.made.push(Decision::Choice { node: SCRIPT, nth, choice });
         nth
     }
 
@@ -298,7 +298,7 @@ mod tests {
         let (left, right) = (vec![0], vec![1]);
         let smaller = TimedFault::Cut { id: 0, left, right, one_way: false, breaks: false };
         assert_eq!(cut, Decision::Timed { at: 1, fault: smaller });
-        let wipe = |node| Decision::Timed { at: 1, fault: TimedFault::Wipe { place: node } };
+        let wipe = |node| Decision::Timed { at: 1, fault: TimedFault::Wipe { node } };
         assert!(wipe(3).is_among(4) && !wipe(4).is_among(4));
         let mut frame = Decision::Frame { from: 0, to: 4, nth: 2, fault: FrameFault::Lost };
         assert!(!frame.is_among(4));
@@ -306,7 +306,7 @@ mod tests {
 
     #[test]
     fn drawn_decisions_replay_from_their_list() {
-        let crash = TimedFault::Crash { place: 1, kept_permille: 0, lied: 0 };
+        let crash = TimedFault::Crash { node: 1, kept_permille: 0, lied: 0 };
         let mut drawn = Decisions::drawn(&[(7, crash)]);
         let mut rng = Rng::new([1; 32]);
         let lost = || Some(FrameFault::Lost);

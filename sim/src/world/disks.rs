@@ -38,7 +38,7 @@ impl World {
                     if matches!(entry, Entry::Ended(_)) {
                         is_milestone = true;
                         self.trials.note(index, Milestone::EpochEnd);
-                        if self.places[index].snapshot.end_epoch(self.events) {
+                        if self.nodes[index].snapshot.end_epoch(self.events) {
                             self.count("snapshot interrupted by an epoch");
                         }
                     }
@@ -55,7 +55,7 @@ impl World {
                 }
             }
         }
-        if let Some(height) = self.places[index].snapshot.note(record.label, self.events) {
+        if let Some(height) = self.nodes[index].snapshot.note(record.label, self.events) {
             let message = format!("the interrupted snapshot of height {height} is not made again");
             self.violate(Check::Recovery, index, message);
         }
@@ -76,7 +76,7 @@ impl World {
                 if is_barred { Milestone::CheckpointWhileBarred } else { Milestone::Checkpoint };
             self.trials.note(index, kind);
         }
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let Some(count) = it.disk.append(position, record) else {
             // A driver stops if it cannot write its journal.
             self.count("disk full");
@@ -91,14 +91,14 @@ impl World {
         if is_milestone && self.run_config.faults.restarts_at_milestones {
             // A few milliseconds later, so that the others have what they need for this step.
             let at = Time::from_micros(at.as_micros() + self.run_config.link.latency.typical());
-            self.queue.push(at, Step::Restart { place: index as u32, life });
+            self.queue.push(at, Step::Restart { node: index as u32, life });
         }
         self.queue.push(at, Step::Synced { node: index as u32, life, count });
     }
 
     /// Kills a process and starts the next one at once, unless the faults are over.
     pub(super) fn restart(&mut self, node: usize, life: u32) {
-        let it = &self.places[node];
+        let it = &self.nodes[node];
         if self.network.faulty && it.life == life && it.process.is_some() {
             self.count("restarted at a milestone");
             self.crash(node, 1_000, 0);
@@ -107,7 +107,7 @@ impl World {
     }
 
     pub(super) fn synced(&mut self, node: usize, life: u32, count: u32) {
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         if it.life != life || it.process.is_none() {
             return;
         }
@@ -119,21 +119,21 @@ impl World {
 
     /// Reports the votes that have become durable to the checks.
     pub(super) fn promise(&mut self, node: usize) {
-        let durable = self.places[node].disk.durable();
+        let durable = self.nodes[node].disk.durable();
         let next = |it: &SimNode| it.promises.front().copied().filter(|(at, _)| *at <= durable);
-        while let Some((_, vote)) = next(&self.places[node]) {
-            self.places[node].promises.pop_front();
+        while let Some((_, vote)) = next(&self.nodes[node]) {
+            self.nodes[node].promises.pop_front();
             self.checks.promised(self.now, node, vote);
         }
     }
 
     pub(super) fn crash(&mut self, node: usize, kept_permille: u32, lied: u32) {
-        if self.places[node].process.is_none() {
+        if self.nodes[node].process.is_none() {
             return;
         }
         self.count("crash");
         if kept_permille < LOSES_HEADER_PERMILLE {
-            self.places[node].client.kept = None;
+            self.nodes[node].client.kept = None;
         }
         let (lost, broken) = self.lose_unsynced(node, Crash { kept_permille, lied });
         if lost > 0 {
@@ -151,22 +151,22 @@ impl World {
     /// Applies a crash to a disk. Returns how many records are lost that were not durable, and that
     /// were.
     pub(super) fn lose_unsynced(&mut self, node: usize, crash: Crash) -> (usize, usize) {
-        let lost = self.places[node].disk.crash(crash);
+        let lost = self.nodes[node].disk.crash(crash);
         // Records that survived without a sync are durable now.
         self.promise(node);
-        self.places[node].promises.clear();
+        self.nodes[node].promises.clear();
         lost
     }
 
     pub(super) fn wipe(&mut self, node: usize) {
         self.count("disk wiped");
         self.stop(node);
-        self.places[node].disk.wipe();
+        self.nodes[node].disk.wipe();
         // The member still has its invitation.
-        self.places[node].keys = super::keys(&self.run_config);
-        self.places[node].client.kept = None;
-        self.places[node].promises.clear();
-        self.places[node].lost = true;
+        self.nodes[node].keys = super::keys(&self.run_config);
+        self.nodes[node].client.kept = None;
+        self.nodes[node].promises.clear();
+        self.nodes[node].lost = true;
         self.checks.lost_journal(node);
     }
 }

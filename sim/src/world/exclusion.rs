@@ -40,7 +40,7 @@ pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), V
             present.remove(&away);
             world.stop(away);
         }
-        let versions = (0..world.places.len()).map(|node| key_version(world, node));
+        let versions = (0..world.nodes.len()).map(|node| key_version(world, node));
         let version = versions.max().unwrap_or(0) + 1;
         rotate(world, &present, version)?;
         // A hostile node that got the key only now would still be in its own grace period.
@@ -74,7 +74,7 @@ fn prepare(
     let open = Operation::OpenTable { name, rules: Rules::default(), bank: Chips(100) };
     if let Some(Ok(id)) = world.submit(outcast, Command::Operate(open)) {
         Deadline::new(world, core, 0).wait(world, core, |world| {
-            let is_open = world.places[outcast].commands.contains_key(&id);
+            let is_open = world.nodes[outcast].commands.contains_key(&id);
             is_open.then(|| format!("node {outcast} waits for its table"))
         })?;
     }
@@ -97,12 +97,12 @@ fn pay(
     let id = world.submit(payer, transfer).and_then(Result::ok);
     let mut goal = None;
     Deadline::new(world, core, 0).wait(world, core, |world| {
-        if id.is_some_and(|id| world.places[payer].commands.contains_key(&id)) {
+        if id.is_some_and(|id| world.nodes[payer].commands.contains_key(&id)) {
             return Some(format!("a new transfer of node {payer} is not final"));
         }
-        let goal = *goal.get_or_insert(world.places[payer].height);
+        let goal = *goal.get_or_insert(world.nodes[payer].height);
         let mut full = core.range(..world.run_config.full_node_count());
-        let behind = full.find(|index| world.places[**index].height < goal)?;
+        let behind = full.find(|index| world.nodes[**index].height < goal)?;
         let why = world.node(*behind).map(|node| node.waiting_for()).unwrap_or_default();
         Some(format!("member {behind} does not reach height {goal}: {why}"))
     })
@@ -173,7 +173,7 @@ fn require_shut_out(
             { lines }.any(|line| line.from == peer && line.words == words),
             "a member shows a chat line of an excluded member",
         ),
-        (world.places[outcast].height.0 > height, "an excluded member learned a new block"),
+        (world.nodes[outcast].height.0 > height, "an excluded member learned a new block"),
     ];
     match broken.into_iter().find(|(is_broken, _)| *is_broken) {
         Some((_, what)) => {
@@ -193,7 +193,7 @@ fn require_members(
     let goal = world.checks.tally.height;
     Deadline::new(world, core, GRACE.as_micros() as u64).wait(world, core, |world| {
         let is_out = |node: &&usize| {
-            key_version(world, **node) < version || world.places[**node].height.0 < goal
+            key_version(world, **node) < version || world.nodes[**node].height.0 < goal
         };
         let node = core.range(..world.run_config.member_count()).find(is_out)?;
         Some(format!("member {node} does not follow the chain after an exclusion"))

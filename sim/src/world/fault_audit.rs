@@ -36,15 +36,15 @@ impl World {
     pub(super) fn audit_fault(&mut self, index: usize) {
         self.audit_cuts();
         let finding = match self.timed[index].1 {
-            TimedFault::Crash { place: node, .. } => {
+            TimedFault::Crash { node, .. } => {
                 self.audit_disk(node);
                 self.running_life(node).is_none().then_some("found the node already down")
             }
-            TimedFault::Wipe { place: node } => {
+            TimedFault::Wipe { node } => {
                 self.audit_disk(node);
                 None
             }
-            TimedFault::Full { place: node } | TimedFault::Unreadable { place: node } => {
+            TimedFault::Full { node } | TimedFault::Unreadable { node } => {
                 match self.running_life(node) {
                     None => Some("had no effect: the node was down"),
                     Some(_) if self.has_failing_disk(node) => {
@@ -57,7 +57,7 @@ impl World {
                     }
                 }
             }
-            TimedFault::Restart { place: node } => {
+            TimedFault::Restart { node } => {
                 self.audit_disk(node);
                 (self.running_life(node).is_some() && !self.has_failing_disk(node)).then_some(
                     "found the node running: of overlapping faults, the first to end restarts it",
@@ -94,8 +94,7 @@ impl World {
             let is_end = matches!(fault, TimedFault::Restart { .. } | TimedFault::Heal { .. });
             if *at > self.fault_audit.end_us && !is_end {
                 self.fault_audit.findings.insert(index, "lies after the fault phase");
-            } else if let TimedFault::Crash { place: node, .. } | TimedFault::Wipe { place: node } =
-                *fault
+            } else if let TimedFault::Crash { node, .. } | TimedFault::Wipe { node } = *fault
                 && lasting.get(&node) == Some(at)
                 && self.running_life(node).is_some()
             {
@@ -217,7 +216,7 @@ impl World {
     /// Concludes a node's disk fault, which has acted if it stopped the process that it began in.
     fn audit_disk(&mut self, node: u16) {
         let Some((index, life)) = self.fault_audit.disks.remove(&node) else { return };
-        if self.running_life(node).is_some() || self.places[usize::from(node)].life != life {
+        if self.running_life(node).is_some() || self.nodes[usize::from(node)].life != life {
             let finding = "had no effect: no disk operation failed before it ended";
             self.fault_audit.findings.insert(index, finding);
         }
@@ -252,12 +251,12 @@ impl World {
 
     /// Returns the number of a node's process, if one is running.
     fn running_life(&self, node: u16) -> Option<u32> {
-        let node = self.places.get(usize::from(node))?;
+        let node = self.nodes.get(usize::from(node))?;
         node.process.is_some().then_some(node.life)
     }
 
     fn has_failing_disk(&self, node: u16) -> bool {
-        let disk = &self.places[usize::from(node)].disk;
+        let disk = &self.nodes[usize::from(node)].disk;
         disk.full || disk.unreadable
     }
 }
@@ -268,9 +267,9 @@ fn lasting_outages(config: &RunConfig) -> BTreeMap<u16, u64> {
     timeline.sort_by_key(|(at, _)| *at);
     let mut outages = BTreeMap::new();
     for (at, fault) in timeline {
-        if let TimedFault::Crash { place: node, .. } | TimedFault::Wipe { place: node } = fault {
+        if let TimedFault::Crash { node, .. } | TimedFault::Wipe { node } = fault {
             outages.insert(*node, *at);
-        } else if let TimedFault::Restart { place: node } = fault {
+        } else if let TimedFault::Restart { node } = fault {
             outages.remove(node);
         }
     }
@@ -280,13 +279,13 @@ fn lasting_outages(config: &RunConfig) -> BTreeMap<u16, u64> {
 fn subject((at, fault): &(u64, TimedFault)) -> String {
     let at = format!("at {:.3} s", *at as f64 / 1e6);
     let (noun, node) = match fault {
-        TimedFault::Crash { place, .. } => ("crash", place),
-        TimedFault::Wipe { place } => ("wipe", place),
-        TimedFault::Full { place } => ("full disk", place),
-        TimedFault::Unreadable { place } => ("unreadable disk", place),
-        TimedFault::Rot { place, .. } => ("corrupted record", place),
-        TimedFault::Restart { place } => ("restart", place),
-        TimedFault::Jump { place, .. } => ("clock jump", place),
+        TimedFault::Crash { node, .. } => ("crash", node),
+        TimedFault::Wipe { node } => ("wipe", node),
+        TimedFault::Full { node } => ("full disk", node),
+        TimedFault::Unreadable { node } => ("unreadable disk", node),
+        TimedFault::Rot { node, .. } => ("corrupted record", node),
+        TimedFault::Restart { node } => ("restart", node),
+        TimedFault::Jump { node, .. } => ("clock jump", node),
         TimedFault::Cut { .. } | TimedFault::Heal { .. } => return format!("the partition {at}"),
     };
     format!("the {noun} of node {node} {at}")

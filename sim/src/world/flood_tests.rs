@@ -80,8 +80,8 @@ impl Flooded {
 
     fn send(&mut self, flood: Flood, burst: u32) {
         let (world, node) = (&mut self.world, self.hostile);
-        let now = world.places[node].clock.local(world.now);
-        let Some(Process::Hostile(hostile)) = &mut world.places[node].process else {
+        let now = world.nodes[node].clock.local(world.now);
+        let Some(Process::Hostile(hostile)) = &mut world.nodes[node].process else {
             panic!("the hostile validator is down");
         };
         match flood {
@@ -106,7 +106,7 @@ fn held_after(flood: Flood, chain: Chain, length: u64) -> u64 {
         let others = (0..4).filter(|node| ![net.hostile, net.victim].contains(node));
         others.for_each(|node| net.world.stop(node));
     }
-    let (end, height) = (net.messages() + length, net.world.places[net.victim].height);
+    let (end, height) = (net.messages() + length, net.world.nodes[net.victim].height);
     let mut burst = 0;
     while net.messages() < end {
         // An idle network delivers less than one message in each pause.
@@ -116,7 +116,7 @@ fn held_after(flood: Flood, chain: Chain, length: u64) -> u64 {
         burst += 1;
     }
     net.world.run_for(1_000_000).unwrap();
-    let victim = &mut net.world.places[net.victim];
+    let victim = &mut net.world.nodes[net.victim];
     assert_eq!(victim.height > height, chain == Chain::Running);
     let process = victim.process.take().unwrap();
     drop(net);

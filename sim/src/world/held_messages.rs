@@ -30,7 +30,7 @@ impl World {
         let Some(node) = self.node(receiver).filter(|_| self.is_sound(receiver)) else { return };
         let progress = node.progress();
         let leads = node.validators().0.peer(progress.leader) == Some(node.address().peer);
-        let deadline = self.places[receiver].clock.simulated(node.view_deadline());
+        let deadline = self.nodes[receiver].clock.simulated(node.view_deadline());
         let until = deadline + Duration::from_micros(MARGIN_US);
         let is_soon = self.now < deadline && until <= self.now + MAX_STARVATION;
         if leads && progress.proposed && is_soon && is_starving(node) {
@@ -45,10 +45,10 @@ impl World {
             return;
         }
         for node in 0..self.run_config.full_node_count() {
-            let Some(Process::Hostile(hostile)) = &self.places[node].process else { continue };
+            let Some(Process::Hostile(hostile)) = &self.nodes[node].process else { continue };
             let Some((view, goal)) = hostile.held() else { continue };
             let Some(at) = self.release_time(view, goal) else { continue };
-            let place = &mut self.places[node];
+            let place = &mut self.nodes[node];
             // A deadline must be in the future.
             let earliest = place.clock.local(self.now) + Duration::from_micros(1);
             if let Some(Process::Hostile(hostile)) = &mut place.process {
@@ -100,7 +100,7 @@ impl World {
         let overdue_at = |index: &usize| {
             let node = self.node(*index).filter(|node| node.current_view() == view)?;
             let local = node.view_deadline() + node.view_timeout() / 2;
-            Some(self.places[*index].clock.simulated(local))
+            Some(self.nodes[*index].clock.simulated(local))
         };
         sound.filter_map(overdue_at).min()
     }
@@ -112,7 +112,7 @@ impl World {
             let node = self.node(*index)?;
             match node.current_view().cmp(&view) {
                 Ordering::Less => None,
-                Ordering::Equal => Some(self.places[*index].clock.simulated(node.view_deadline())),
+                Ordering::Equal => Some(self.nodes[*index].clock.simulated(node.view_deadline())),
                 Ordering::Greater => Some(self.now),
             }
         };

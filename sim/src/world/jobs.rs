@@ -40,7 +40,7 @@ impl Jobs {
 impl World {
     /// Starts the new jobs of a node.
     pub(super) fn start_jobs(&mut self, index: usize) {
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let Some(Process::Honest(node)) = &mut it.process else { return };
         while let Some(job) = node.poll_signature_job().or_else(|| node.poll_snapshot_job()) {
             let longest = if job.signatures() > 0 { SIGNATURES_MICROS } else { SNAPSHOT_MICROS };
@@ -52,11 +52,11 @@ impl World {
     }
 
     pub(super) fn finish_job(&mut self, number: u64) {
-        if let Some(suspension) = &self.places[self.jobs.running[&number].0].suspension {
+        if let Some(suspension) = &self.nodes[self.jobs.running[&number].0].suspension {
             return self.queue.push(suspension.until, Step::JobDone { number });
         }
         let (index, life, job) = self.jobs.running.remove(&number).expect("a job finishes once");
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let (true, Some(Process::Honest(node))) = (it.life == life, &mut it.process) else {
             return self.count("job lost in a crash");
         };

@@ -69,12 +69,12 @@ impl SavedHeaders {
 impl World {
     /// Returns the running light node with this index.
     pub fn light_node(&self, node: usize) -> Option<&LightNode> {
-        self.places[node].process.as_ref().and_then(Process::light)
+        self.nodes[node].process.as_ref().and_then(Process::light)
     }
 
     /// Whether a node's player is waiting for the result of a command.
     pub(crate) fn is_waiting(&self, node: usize) -> bool {
-        let it = &self.places[node];
+        let it = &self.nodes[node];
         !(it.commands.is_empty() && it.client.submissions.is_empty())
     }
 
@@ -85,7 +85,7 @@ impl World {
         if let Command::Operate(operation) = &command {
             self.checks.attempted(index, operation);
         }
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return None };
         let outcome = node.submit(now, command.clone());
@@ -104,7 +104,7 @@ impl World {
 
     /// Starts a query at a light node, if it is running.
     pub(super) fn query(&mut self, index: usize, query: Query) {
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let Some(Process::Light(node)) = &mut it.process else { return };
         if let Ok(request) = node.ask(it.clock.local(self.now), query) {
             it.client.requests.insert(request, query);
@@ -115,7 +115,7 @@ impl World {
     /// Subscribes to a light node's account, and to a table with its game and rolls. A third of the
     /// processes never subscribe.
     pub(super) fn subscribe(&mut self, index: usize) {
-        let (number, it) = (index - self.run_config.full_node_count(), &mut self.places[index]);
+        let (number, it) = (index - self.run_config.full_node_count(), &mut self.nodes[index]);
         if number >= SUBSCRIBERS || (number + it.life as usize).is_multiple_of(3) {
             return;
         }
@@ -138,12 +138,12 @@ impl World {
 
     /// Checks what a light node was pushed.
     fn believe_pushes(&mut self, index: usize) {
-        while let Some(Process::Light(node)) = &mut self.places[index].process
+        while let Some(Process::Light(node)) = &mut self.nodes[index].process
             && let Some((query, proven)) = node.poll_update()
         {
             if let Proven::Entry(header, _) = &proven {
                 self.count("light node was pushed an entry");
-                if self.places[index].client.pushed.replace(header.height) > Some(header.height) {
+                if self.nodes[index].client.pushed.replace(header.height) > Some(header.height) {
                     let message = format!("a light node went back to height {}", header.height);
                     self.violate(crate::checks::Check::Agreement, index, message);
                 }
@@ -157,7 +157,7 @@ impl World {
 
     /// Subscribes a light node to a table, which makes it a spectator.
     pub(super) fn watch_table(&mut self, index: usize, table: TableId) {
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return };
         let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
@@ -172,7 +172,7 @@ impl World {
         if rng.below(u64::from(self.run_config.light)) >= CURIOUS {
             return None;
         }
-        let own = self.places[node].keypair.peer();
+        let own = self.nodes[node].keypair.peer();
         let tables: Vec<_> = self.beliefs.newest_state()?.tables().collect();
         let table = tables.get(rng.below(tables.len() as u64) as usize);
         Some(match (rng.below(8), table, command) {
@@ -197,20 +197,20 @@ impl World {
     pub(super) fn drain_light_outputs(&mut self, index: usize) {
         self.believe_headers(index);
         self.believe_pushes(index);
-        while let Some(Process::Light(node)) = &mut self.places[index].process
+        while let Some(Process::Light(node)) = &mut self.nodes[index].process
             && let Some(event) = node.poll_event()
         {
             let Some(output) = self.check_event(index, event) else { continue };
             match output {
                 LightOutput::Action(action) => self.execute(index, action),
                 LightOutput::Keep(bytes) => {
-                    self.places[index].client.kept = Some(self.saved_headers.intern(bytes))
+                    self.nodes[index].client.kept = Some(self.saved_headers.intern(bytes))
                 }
                 LightOutput::Submitted { submission, answer } => {
                     self.on_submitted(index, submission, answer);
                 }
-                LightOutput::Answer { question: request, answer } => {
-                    let query = self.places[index].client.requests.remove(&request);
+                LightOutput::Response { request, answer } => {
+                    let query = self.nodes[index].client.requests.remove(&request);
                     match query.zip(answer.ok()) {
                         Some((query, proven)) => self.on_proven(index, query, proven),
                         None => self.count("light node got no proof"),
@@ -227,7 +227,7 @@ impl World {
                 submission: Some(submission), id, is_confirmed: true, ..
             } => {
                 self.count("light node confirmed a refusal");
-                let open = &self.places[node].client.submissions;
+                let open = &self.nodes[node].client.submissions;
                 // An equal operation that is queued can become the same transaction.
                 if let Some(command @ Command::Operate(operation)) = open.get(submission)
                     && open.values().filter(|other| *other == command).count() == 1
@@ -240,7 +240,7 @@ impl World {
                 self.count("light node left a refusal unconfirmed");
                 if submission.is_none() {
                     // The player moves on, without having been told that it has failed.
-                    self.places[node].commands.remove(id);
+                    self.nodes[node].commands.remove(id);
                     return None;
                 }
             }
@@ -253,10 +253,10 @@ impl World {
     /// Checks the headers that a light node has accepted since the last call.
     fn believe_headers(&mut self, node: usize) {
         let Some(follower) = self.light_node(node).map(LightNode::follower) else { return };
-        let (before, height) = (self.places[node].height, follower.height());
+        let (before, height) = (self.nodes[node].height, follower.height());
         let new = (before.0.saturating_add(1)..=height.0).rev().map(Height);
         let headers: Vec<_> = new.map_while(|height| follower.header(height).copied()).collect();
-        self.places[node].height = height;
+        self.nodes[node].height = height;
         for header in headers {
             self.believe(node, header.height, Belief::Block(header.hash()));
         }
@@ -268,7 +268,7 @@ impl World {
         submission: SubmissionId,
         answer: Result<CommandId, SubmitError>,
     ) {
-        let command = self.places[node].client.submissions.remove(&submission);
+        let command = self.nodes[node].client.submissions.remove(&submission);
         match command.zip(answer.ok()) {
             Some((command, id)) => {
                 self.count("operation accepted");
@@ -308,7 +308,7 @@ impl World {
 
     /// Passes a light node's notice to the checks, once they know the blocks that it knows.
     pub(super) fn believe_notice(&mut self, node: usize, notice: &Notice) {
-        let height = self.places[node].height;
+        let height = self.nodes[node].height;
         self.believe(node, height, Belief::Notice(notice.clone()));
         if let Notice::Settled { table, round, dice } | Notice::Rolled { table, round, dice, .. } =
             *notice

@@ -22,15 +22,15 @@ impl World {
                 let from = edge.map(|edge| self.network.receiver(edge));
                 crate::extension::received(self, index, from, packet);
             }
-            let now = self.places[index].clock.local(self.now);
-            if let Some(Process::Honest(node)) = &mut self.places[index].process {
+            let now = self.nodes[index].clock.local(self.now);
+            if let Some(Process::Honest(node)) = &mut self.nodes[index].process {
                 node.take(now, incoming);
             }
         }
     }
 
     fn next_incoming(&mut self, index: usize) -> Option<Incoming> {
-        match self.places[index].process.as_mut()? {
+        match self.nodes[index].process.as_mut()? {
             Process::Honest(node) => node.incoming(),
             Process::Hostile(_) | Process::Light(_) | Process::Relay(_) => None,
         }

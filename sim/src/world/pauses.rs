@@ -134,7 +134,7 @@ impl World {
         let spoiled = self.spoiled_views(node, pause.view);
         let limit = bound(pause.timeout, hop, spoiled, pause.idle);
         if length > limit {
-            let stall = node.stall(self.places[index].clock.local(now));
+            let stall = node.stall(self.nodes[index].clock.local(now));
             let cause = stall.map_or_else(|| node.waiting_for(), |it| it.to_string());
             let message = format!(
                 "block {} is not final after {length:.1?}; its bound is {limit:.1?}, since hostile \

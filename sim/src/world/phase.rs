@@ -45,7 +45,7 @@ impl World {
     }
 
     pub(super) fn note_settled(&mut self, node: usize) {
-        let (height, simulated_us) = (self.places[node].height.0, self.now.as_micros());
+        let (height, simulated_us) = (self.nodes[node].height.0, self.now.as_micros());
         self.phase.first_roll.get_or_insert(FirstRoll { height, simulated_us });
     }
 

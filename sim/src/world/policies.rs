@@ -66,7 +66,7 @@ pub(super) struct TableSlots {
 impl World {
     /// Checks the final state of a sound node, if no other has reached it yet.
     pub(super) fn check_policies(&mut self, index: usize) {
-        let Some(node) = self.places[index].process.as_ref().and_then(Process::node) else {
+        let Some(node) = self.nodes[index].process.as_ref().and_then(Process::node) else {
             return;
         };
         let header = *node.header();
@@ -103,7 +103,7 @@ impl World {
     fn enforces_key_wait(&self, node: usize) -> bool {
         let mut past = self.timed.iter().filter(|(at, _)| *at <= self.now.as_micros());
         let is_fast = past.any(|(_, it)| {
-            matches!(it, TimedFault::Jump { place, by_ms: 1.. } if usize::from(*place) == node)
+            matches!(it, TimedFault::Jump { node: at, by_ms: 1.. } if usize::from(*at) == node)
         });
         let knows_key = self.key_age.snapshots.get(&node) <= Some(&self.key_age.since_height);
         self.is_sound(node) && knows_key && !is_fast
@@ -111,7 +111,7 @@ impl World {
 
     /// Notes that a node has gained or lost a peer.
     pub(super) fn note_peer(&mut self, node: usize, peer: PeerId, is_up: bool) {
-        let link = (node, self.places[node].life, peer);
+        let link = (node, self.nodes[node].life, peer);
         if is_up {
             let latest = self.true_ms() + CLOCK_ERROR_MS;
             self.key_age.links.insert(link, BlockTime(latest));
@@ -132,7 +132,7 @@ impl World {
         let last_seen = |peer: PeerId| {
             let is_linked = |node: &&usize| {
                 links
-                    .get(&(**node, self.places[**node].life, peer))
+                    .get(&(**node, self.nodes[**node].life, peer))
                     .is_some_and(|at| at.plus_millis(*lead_ms) < *since)
             };
             let others = key.members.len() - voters.iter().filter(is_linked).count();
@@ -177,7 +177,7 @@ impl World {
 
     /// Checks the new tables in a node's state. `leader`, if known, has proposed them all.
     fn check_table_slots(&mut self, node: usize, leader: Option<usize>) {
-        let process = self.places[node].process.as_ref().and_then(Process::node);
+        let process = self.nodes[node].process.as_ref().and_then(Process::node);
         let Some(state) =
             process.map(Node::state).filter(|_| self.run_config.is_scaled(Scaled::TableSlots))
         else {

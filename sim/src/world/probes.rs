@@ -230,7 +230,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
         let can_pay = |index: &usize| {
             let own = world.address(*index).peer;
             let account = world.node(*index).and_then(|node| node.state().account(&own));
-            let is_free = world.places[*index].commands.is_empty();
+            let is_free = world.nodes[*index].commands.is_empty();
             is_free && account.is_some_and(|account| account.balance.0 >= PROBING_CHIPS)
         };
         let payers: Vec<usize> = core.iter().copied().filter(can_pay).collect();
@@ -241,7 +241,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
         let to = world.address((index + 1) % usize::from(world.run_config.nodes));
         let transfer = Command::Operate(Operation::Transfer { to, amount: Chips(1) });
         let Some(Ok(id)) = world.submit(index, transfer) else { continue };
-        let is_open = |world: &World| world.places[index].commands.contains_key(&id);
+        let is_open = |world: &World| world.nodes[index].commands.contains_key(&id);
         let end_us = world.now.as_micros() + allowed_us;
         while is_open(world) && world.now.as_micros() < end_us {
             world.run_for(LOOK_EVERY_US.min(end_us - world.now.as_micros()))?;

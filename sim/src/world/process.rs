@@ -95,6 +95,6 @@ impl Process {
 fn action(output: LightOutput) -> Option<Action> {
     match output {
         LightOutput::Action(action) => Some(action),
-        LightOutput::Answer { .. } | LightOutput::Submitted { .. } | LightOutput::Keep(_) => None,
+        LightOutput::Response { .. } | LightOutput::Submitted { .. } | LightOutput::Keep(_) => None,
     }
 }

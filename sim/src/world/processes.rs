@@ -21,7 +21,7 @@ use crate::recorder::Kind;
 impl World {
     /// Repairs the disk of a node, and starts a process from its journal unless one is running.
     pub fn start(&mut self, node: usize) {
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         if it.disk.full || it.disk.unreadable {
             self.diagnosis.operator_step("disk repaired");
         }
@@ -40,7 +40,7 @@ impl World {
             NodeKind::Relay => Ok(self.new_relay(node, seed)),
         };
         match process {
-            Ok(process) => self.places[node].process = Some(process),
+            Ok(process) => self.nodes[node].process = Some(process),
             Err(reason) => return self.violate(Check::Recovery, node, reason.to_string()),
         }
         if life > 1 {
@@ -68,7 +68,7 @@ impl World {
     fn new_full_node(&mut self, index: usize, seed: [u8; 32]) -> Result<Process, StartError> {
         // A driver syncs the journal when it opens it.
         self.lose_unsynced(index, Crash { kept_permille: 1_000, lied: 0 });
-        let it = &mut self.places[index];
+        let it = &mut self.nodes[index];
         let (begins, records) = it.disk.image().unwrap_or_else(|_| {
             // A driver refuses the journal. An operator then removes it and declares it lost.
             *self.counters.entry("damaged journal refused").or_default() += 1;
@@ -89,7 +89,7 @@ impl World {
             hostile.extend(&self.extensions);
             let rng = self.seeds.fork(&format!("founder {index} {life}"));
             hostile.found(&self.run_config, self.owners.first_rules, rng);
-            let victim = self.places.get(plan::first_honest(&self.roles));
+            let victim = self.nodes.get(plan::first_honest(&self.roles));
             if let Some(victim) =
                 victim.filter(|_| self.run_config.has_script(Script::StrandedRoll))
             {
@@ -119,8 +119,8 @@ impl World {
             Process::Honest(Box::new(node))
         };
         let height = process.node().map(|node| node.status().height).unwrap_or_default();
-        self.places[index].height = height;
-        self.places[index].overrides = false;
+        self.nodes[index].height = height;
+        self.nodes[index].overrides = false;
         let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
         if begins > Position(0) {
             self.count("restarted from a base");
@@ -139,7 +139,7 @@ impl World {
 
     /// Returns the setup of a full node whose journal is read from position `begins`.
     pub(super) fn setup(&self, node: usize, seed: [u8; 32], begins: Position) -> Setup {
-        let it = &self.places[node];
+        let it = &self.nodes[node];
         Setup {
             genesis: self.genesis.clone(),
             keypair: it.keypair.clone(),
@@ -158,7 +158,7 @@ impl World {
     }
 
     fn new_light_node(&self, index: usize, seed: [u8; 32]) -> Process {
-        let it = &self.places[index];
+        let it = &self.nodes[index];
         let setup = LightSetup {
             mesh: self.settings.mesh.clone(),
             kept: it.client.kept.clone(),
@@ -170,7 +170,7 @@ impl World {
     }
 
     fn new_relay(&self, node: usize, seed: [u8; 32]) -> Process {
-        let it = &self.places[node];
+        let it = &self.nodes[node];
         let setup = RelaySetup {
             network: self.genesis.network(),
             work_bits: self.genesis.proof_of_work_bits,
@@ -190,7 +190,7 @@ impl World {
     pub fn stop(&mut self, node: usize) {
         self.count_relayed_by(node);
         self.self_check(node);
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         if it.process.take().is_none() {
             return;
         }
@@ -200,7 +200,7 @@ impl World {
         it.client.pushed = None;
         self.note(Kind::Stop, node, 0);
         self.excuse_pauses_without(node);
-        let mut running = (0..self.places.len()).filter_map(|index| self.node(index));
+        let mut running = (0..self.nodes.len()).filter_map(|index| self.node(index));
         if !running.any(|it| it.validators().0.index(&it.address().peer).is_some()) {
             self.diagnosis.lost_validators(self.now);
         }

@@ -84,10 +84,10 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
 /// nodes go on.
 fn heal(world: &mut World) -> BTreeSet<usize> {
     let core = choose_core(&world.run_config, &world.roles, &world.links);
-    for node in 0..world.places.len() {
+    for node in 0..world.nodes.len() {
         if !core.contains(&node) && !world.roles.byzantine.contains(&node) {
             world.stop(node);
-            world.places[node].gone = true;
+            world.nodes[node].gone = true;
         }
     }
     // The views of stopped validators are skipped.
@@ -262,7 +262,7 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
 fn has_share(world: &World, node: usize) -> bool {
     let Some(state) = world.node(node).map(Node::state) else { return false };
     let Some(generation) = state.generation() else { return true };
-    let own = world.places[node].keypair.peer();
+    let own = world.nodes[node].keypair.peer();
     let index = generation.members.iter().position(|member| member.peer == own);
     let has_share = |index: usize| generation.attested.contains(&ValidatorIndex(index as u16));
     state.meta().dice_key.is_some() && index.is_none_or(has_share)
@@ -389,7 +389,7 @@ fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), 
 }
 
 fn light_node_lacks(world: &World, index: usize, goal: u64) -> Option<String> {
-    let (height, client) = (world.places[index].height.0, &world.places[index].client);
+    let (height, client) = (world.nodes[index].height.0, &world.nodes[index].client);
     if height < goal {
         let why = world.light_node(index).map(|node| node.status().waiting_for).unwrap_or_default();
         return Some(format!("light node {index} is at height {height} of {goal}: {why}"));
@@ -408,13 +408,13 @@ fn must_end(world: &World, index: usize, id: &CommandId) -> bool {
     let neighbours = pairs.map(|pair| world.network.pair(*pair).ends[0]);
     let (sound, others): (Vec<_>, Vec<_>) = neighbours.partition(|it| world.is_sound(*it));
     let is_held = sound.iter().filter_map(|it| world.node(*it)).any(|node| node.is_waiting(id));
-    world.places[index].commands.contains_key(id) && (others.is_empty() || is_held)
+    world.nodes[index].commands.contains_key(id) && (others.is_empty() || is_held)
 }
 
 /// Returns the transfers that these nodes have accepted and not yet finalized.
 fn transfers(world: &World, nodes: &BTreeSet<usize>) -> Vec<(usize, CommandId)> {
     let of = |node: &usize| {
-        let pending = world.places[*node].commands.iter().filter(|(_, transfer)| **transfer);
+        let pending = world.nodes[*node].commands.iter().filter(|(_, transfer)| **transfer);
         pending.map(|(id, _)| (*node, *id)).collect::<Vec<_>>()
     };
     nodes.iter().flat_map(of).collect()
@@ -427,8 +427,8 @@ fn is_done(
     goal: u64,
     pending: &[(usize, CommandId)],
 ) -> bool {
-    core.iter().all(|node| world.places[*node].height.0 >= goal)
-        && pending.iter().all(|(node, id)| !world.places[*node].commands.contains_key(id))
+    core.iter().all(|node| world.nodes[*node].height.0 >= goal)
+        && pending.iter().all(|(node, id)| !world.nodes[*node].commands.contains_key(id))
 }
 
 /// Describes what is missing.
@@ -440,13 +440,13 @@ fn missing(
 ) -> Vec<String> {
     let mut missing = Vec::new();
     for index in core {
-        let height = world.places[*index].height.0;
+        let height = world.nodes[*index].height.0;
         if height < goal {
             let why = world.node(*index).map(|node| node.waiting_for()).unwrap_or_default();
             missing.push(format!("node {index} is at height {height} of {goal}: {why}"));
         }
     }
-    let open = pending.iter().filter(|(index, id)| world.places[*index].commands.contains_key(id));
+    let open = pending.iter().filter(|(index, id)| world.nodes[*index].commands.contains_key(id));
     missing.extend(open.map(|(index, id)| format!("node {index} waits for {}", id.short())));
     missing
 }
@@ -455,7 +455,7 @@ fn missing(
 fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
     let mut digest = crate::digest::Digest::default();
     for index in core {
-        digest.word(world.places[*index].height.0);
+        digest.word(world.nodes[*index].height.0);
         let why = world.node(*index).map(|node| node.waiting_for()).unwrap_or_default();
         let words: String = why.chars().filter(|letter| !letter.is_ascii_digit()).collect();
         digest.bytes(words.as_bytes());

@@ -64,7 +64,7 @@ impl World {
         {
             return;
         }
-        let it = &self.places[node];
+        let it = &self.nodes[node];
         let (Some(running), Ok((begins, records))) = (self.node(node), it.disk.image()) else {
             return;
         };
@@ -157,7 +157,7 @@ mod tests {
         let mut world = World::create(RunConfig::dealt(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_000_000)), Ok(()));
         assert!(world.counters["trial restart"] >= 3);
-        world.places[1].disk.crash(Crash { kept_permille: 0, lied: 12 });
+        world.nodes[1].disk.crash(Crash { kept_permille: 0, lied: 12 });
         world.trials.due = Some(1);
         world.try_restart(1);
         let violation = world.checks.violation().expect("blocks are missing");

@@ -74,5 +74,5 @@ fn command(world: &World, proposer: usize) -> Command {
 
 /// Returns the version of the newest network key that a node has saved.
 pub(super) fn key_version(world: &World, node: usize) -> u32 {
-    world.places[node].keys.keys.first().map_or(0, NetworkKey::version)
+    world.nodes[node].keys.keys.first().map_or(0, NetworkKey::version)
 }

@@ -16,13 +16,13 @@ pub(super) fn schedule(config: &RunConfig) -> SelfCheckSchedule {
 impl World {
     /// Counts an event of a node, and runs its self-check if that is due.
     pub(super) fn self_check_if_due(&mut self, node: usize) {
-        if self.places[node].self_checks.tick() {
+        if self.nodes[node].self_checks.tick() {
             self.self_check(node);
         }
     }
 
     pub(super) fn self_check(&mut self, node: usize) {
-        let result = match &self.places[node].process {
+        let result = match &self.nodes[node].process {
             Some(Process::Honest(node)) => node.self_check(),
             Some(Process::Light(node)) => node.self_check(),
             Some(Process::Relay(relay)) => relay.self_check(),
@@ -35,7 +35,7 @@ impl World {
 
     /// Runs the self-checks of all nodes.
     pub(crate) fn self_check_all(&mut self) -> Result<(), Violation> {
-        (0..self.places.len()).for_each(|node| self.self_check(node));
+        (0..self.nodes.len()).for_each(|node| self.self_check(node));
         self.checks.violation().map_or(Ok(()), Err)
     }
 }

@@ -21,7 +21,7 @@ pub(super) enum Step {
     Release { link: LinkId },
     Sent { edge: u32, generation: u32 },
     Synced { node: u32, life: u32, count: u32 },
-    Restart { place: u32, life: u32 },
+    Restart { node: u32, life: u32 },
     Wake { node: u32 },
     Resume { node: u32 },
     Dial { pair: u32 },
@@ -51,7 +51,7 @@ impl World {
                 }
             }
             Step::Synced { node, life, count } => self.synced(node as usize, life, count),
-            Step::Restart { place: node, life } => self.restart(node as usize, life),
+            Step::Restart { node, life } => self.restart(node as usize, life),
             Step::Wake { node } => self.wake(node as usize),
             Step::Resume { node } => self.resume(node as usize),
             Step::Dial { pair } => self.dial(pair as usize),
@@ -59,7 +59,7 @@ impl World {
                 self.dialled(node as usize, life, endpoint);
             }
             Step::WallClock { node, life } => {
-                let it = &self.places[node as usize];
+                let it = &self.nodes[node as usize];
                 if it.life == life && it.process.is_some() {
                     let unix_ms = it.clock.unix_ms(self.now);
                     self.note(Kind::WallClock, node as usize, unix_ms);
@@ -92,7 +92,7 @@ impl World {
     }
 
     fn wake(&mut self, node: usize) {
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         if it.wake != Some(self.now) {
             return;
         }
@@ -109,14 +109,14 @@ impl World {
 
     /// Schedules the next call of a node at its deadline.
     pub(super) fn rearm(&mut self, node: usize) {
-        if let Some(deadline) = self.places[node].process.as_ref().and_then(Process::deadline) {
+        if let Some(deadline) = self.nodes[node].process.as_ref().and_then(Process::deadline) {
             self.wake_at(node, deadline);
         }
     }
 
     /// Schedules a call of a node at a deadline in its local time.
     pub(super) fn wake_at(&mut self, node: usize, deadline: Time) {
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         let local = it.clock.local(self.now);
         // After a refused command the deadline may be now, and its event is in the queue already.
         if deadline <= local && it.wake.is_some_and(|wake| wake <= self.now) {
@@ -156,26 +156,26 @@ impl World {
         self.recorder.inflict(self.now, &fault);
         self.pauses.end();
         match fault {
-            TimedFault::Crash { place: node, kept_permille, lied } => {
+            TimedFault::Crash { node, kept_permille, lied } => {
                 self.crash(usize::from(node), kept_permille, lied);
             }
-            TimedFault::Wipe { place: node } => self.wipe(usize::from(node)),
-            TimedFault::Full { place: node } => {
-                self.places[usize::from(node)].disk.full = true;
+            TimedFault::Wipe { node } => self.wipe(usize::from(node)),
+            TimedFault::Full { node } => {
+                self.nodes[usize::from(node)].disk.full = true;
             }
-            TimedFault::Unreadable { place: node } => {
-                self.places[usize::from(node)].disk.unreadable = true;
+            TimedFault::Unreadable { node } => {
+                self.nodes[usize::from(node)].disk.unreadable = true;
             }
-            TimedFault::Rot { place: node, permille } => {
+            TimedFault::Rot { node, permille } => {
                 self.count("sector rotted");
-                self.places[usize::from(node)].disk.rot(permille);
+                self.nodes[usize::from(node)].disk.rot(permille);
             }
-            TimedFault::Restart { place: node } => self.start(usize::from(node)),
+            TimedFault::Restart { node } => self.start(usize::from(node)),
             TimedFault::Cut { id, left, right, one_way, breaks } => {
                 self.cut(id, crate::network::Cut { left, right, one_way, breaks });
             }
             TimedFault::Heal { id } => self.heal(id),
-            TimedFault::Jump { place: node, by_ms } => {
+            TimedFault::Jump { node, by_ms } => {
                 self.count("wall clock jumped");
                 self.jump_wall_clock(usize::from(node), by_ms);
             }
@@ -183,8 +183,8 @@ impl World {
     }
 
     pub(super) fn jump_wall_clock(&mut self, node: usize, by_ms: i64) {
-        self.places[node].clock.wall_error_ms += by_ms;
-        let unix_ms = self.places[node].clock.unix_ms(self.now);
+        self.nodes[node].clock.wall_error_ms += by_ms;
+        let unix_ms = self.nodes[node].clock.unix_ms(self.now);
         self.give(node, Event::WallClock { unix_ms });
     }
 }

@@ -30,14 +30,14 @@ impl World {
     /// Notes that a node has lost a link.
     pub(super) fn note_lost_link(&mut self, node: usize) {
         let is_down = |pair: &usize| !self.network.pair(*pair).up;
-        let receipts = &mut self.places[node].client.receipts;
+        let receipts = &mut self.nodes[node].client.receipts;
         receipts.has_returned |=
             receipts.newest.is_some() && self.network.pairs_of(node).iter().all(is_down);
     }
 
     /// Checks a receipt that a light node was pushed.
     pub(super) fn check_pushed_roll(&mut self, node: usize, table: TableId, round: Round) {
-        let receipts = &mut self.places[node].client.receipts;
+        let receipts = &mut self.nodes[node].client.receipts;
         let before = receipts.newest.filter(|_| receipts.has_returned);
         receipts.newest = receipts.newest.max(Some(round));
         let Some(before) = before.filter(|_| self.has_reliable_pushes(node, table, round)) else {

@@ -18,12 +18,12 @@ impl World {
     /// Suspends a node's process. It must not be stopped or given a command meanwhile.
     pub(super) fn suspend(&mut self, node: usize, until: Time) {
         self.count("process suspended");
-        self.places[node].suspension = Some(Suspension { until, backlog: Vec::new() });
+        self.nodes[node].suspension = Some(Suspension { until, backlog: Vec::new() });
         self.queue.push(until, Step::Resume { node: node as u32 });
     }
 
     pub(super) fn resume(&mut self, node: usize) {
-        let backlog = self.places[node].suspension.take().into_iter().flat_map(|it| it.backlog);
+        let backlog = self.nodes[node].suspension.take().into_iter().flat_map(|it| it.backlog);
         for event in backlog.filter(|event| !matches!(event, Event::WallClock { .. })) {
             self.give(node, event);
         }

@@ -20,7 +20,7 @@ fn world() -> World {
 }
 
 fn caught(world: &mut World) -> Option<(Check, Option<u16>)> {
-    world.checks.violation().map(|violation| (violation.check, violation.place))
+    world.checks.violation().map(|violation| (violation.check, violation.node))
 }
 
 /// Events with link ids that the node does not know.
@@ -57,11 +57,11 @@ fn shared_computation_changes_neither_the_digest_nor_the_counters() {
 #[test]
 fn actions_per_event_are_bounded() {
     let mut world = world();
-    let now = world.places[0].clock.local(world.now);
+    let now = world.nodes[0].clock.local(world.now);
     // A node with as many links as it has room for closes every other one.
     let mut links = unknown_links();
     let mut links_up = |world: &mut World, count: usize| {
-        let process = world.places[0].process.as_mut().expect("it runs");
+        let process = world.nodes[0].process.as_mut().expect("it runs");
         let events = links.by_ref().take(count);
         events.for_each(|event| process.handle(now, event, &mut world.decisions));
         world.drain_actions(0);
@@ -79,7 +79,7 @@ fn expired_deadline_is_caught() {
     let mut world = world();
     world.rearm(0);
     assert_eq!(caught(&mut world), None);
-    world.places[0].clock.offset_micros += 3_600_000_000;
+    world.nodes[0].clock.offset_micros += 3_600_000_000;
     world.rearm(0);
     assert_eq!(caught(&mut world), Some((Check::Deadline, Some(0))));
 }
@@ -91,9 +91,9 @@ fn unreadable_journal_is_caught_on_restart() {
     world.start(0);
     assert_eq!(caught(&mut world), None);
     world.stop(0);
-    world.places[0].disk = Disk::default();
-    world.places[0].disk.append(Position(0), unreadable());
-    world.places[0].disk.synced(1);
+    world.nodes[0].disk = Disk::default();
+    world.nodes[0].disk.append(Position(0), unreadable());
+    world.nodes[0].disk.synced(1);
     world.start(0);
     assert_eq!(caught(&mut world), Some((Check::Recovery, Some(0))));
 }
@@ -103,7 +103,7 @@ fn a_record_that_cannot_be_read_back_is_noticed_when_it_is_written() {
     let mut world = world();
     let hostile = *world.roles.byzantine.first().expect("somebody is hostile");
     for (node, expected) in [(hostile, None), (0, Some((Check::Recovery, Some(0))))] {
-        world.places[node].disk = Disk::default();
+        world.nodes[node].disk = Disk::default();
         world.persist(node, Position(0), unreadable());
         assert_eq!(caught(&mut world), expected);
     }

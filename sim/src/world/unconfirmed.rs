@@ -27,12 +27,12 @@ impl World {
     /// Notes that a sound full node reports dice.
     pub(super) fn note_rolled(&mut self, node: usize, table: TableId, view: View) {
         self.unconfirmed.reported.push((node, table, view));
-        self.unconfirmed.withheld.remove(&(node, self.places[node].life, table));
+        self.unconfirmed.withheld.remove(&(node, self.nodes[node].life, table));
     }
 
     /// Checks that a sound full node has reported the dice that it withheld, now that it settles them.
     pub(super) fn check_released(&mut self, index: usize, table: TableId, round: Round) {
-        let withheld = self.unconfirmed.withheld.remove(&(index, self.places[index].life, table));
+        let withheld = self.unconfirmed.withheld.remove(&(index, self.nodes[index].life, table));
         let epoch = self.node(index).map(|node| node.state().meta().epoch);
         if withheld.is_some_and(|roll| roll.round == round && Some(roll.epoch) == epoch) {
             let message =
@@ -67,7 +67,7 @@ impl World {
         let epoch = node.state().meta().epoch;
         let known: Vec<View> = node.coin_proofs().iter().map(|proof| proof.view).collect();
         for roll in rolls {
-            let key = (index, self.places[index].life, roll.table);
+            let key = (index, self.nodes[index].life, roll.table);
             if roll.epoch < epoch {
                 self.unconfirmed.redrawn.insert((roll.table, roll.round));
             } else if known.contains(&roll.view)

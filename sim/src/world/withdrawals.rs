@@ -29,7 +29,7 @@ pub(super) fn require_results(world: &mut World, core: &BTreeSet<usize>) -> Resu
     for (node, id) in found {
         if world.node(node).is_some_and(|node| node.is_replaced(&id)) {
             Deadline::new(world, core, 0).wait(world, core, |world| {
-                let is_open = world.places[node].commands.contains_key(&id);
+                let is_open = world.nodes[node].commands.contains_key(&id);
                 is_open.then(|| format!("node {node} has no result for {}", id.short()))
             })?;
         }
@@ -45,6 +45,6 @@ fn invalid_command(world: &World, index: usize) -> Option<CommandId> {
     node.pending_rejection()?;
     let account = node.state().account(&world.address(index).peer)?;
     let (id, _) = node.withdrawals().into_iter().next()?;
-    let is_open = world.places[index].commands.contains_key(&id);
+    let is_open = world.nodes[index].commands.contains_key(&id);
     (is_open && account.balance > Chips(0) && node.is_blocked()).then_some(id)
 }

@@ -44,7 +44,7 @@ fn moments(config: &RunConfig) -> BTreeSet<u64> {
     assert_eq!(outcome.report.violation, None);
     let timeline = outcome.timeline.expect("it was asked for");
     let sent = timeline.flights.iter().filter(|flight| flight.from == NODE).map(|it| it.sent);
-    let done = timeline.happenings.iter().filter(|it| it.place == NODE).map(|it| it.at);
+    let done = timeline.happenings.iter().filter(|it| it.node == NODE).map(|it| it.at);
     let end = config.faulty_ms * 1_000 - AWAY_US;
     sent.chain(done).filter(|at| *at < end).collect()
 }
@@ -70,9 +70,9 @@ fn validator_change_survives_one_or_all_nodes_crashing() {
         let timed = |at, fault| Decision::Timed { at, fault };
         let crash = |node: &u16| {
             let (node, lied) = (*node, 0);
-            timed(moment + 1, TimedFault::Crash { place: node, kept_permille, lied })
+            timed(moment + 1, TimedFault::Crash { node, kept_permille, lied })
         };
-        let restart = |node: &u16| timed(moment + AWAY_US, TimedFault::Restart { place: *node });
+        let restart = |node: &u16| timed(moment + AWAY_US, TimedFault::Restart { node: *node });
         let decisions: Vec<Decision> =
             indexes.iter().map(crash).chain(indexes.iter().map(restart)).collect();
         let report = Runner::new().decisions(&decisions).run(&config).report;
@@ -95,8 +95,8 @@ fn crash_after_any_action_causes_no_violation() {
         let kept_permille = [0, 500, 1_000][nth % 3];
         let timed = |at, fault| Decision::Timed { at, fault };
         let decisions = [
-            timed(moment + 1, TimedFault::Crash { place: NODE, kept_permille, lied: 0 }),
-            timed(moment + AWAY_US, TimedFault::Restart { place: NODE }),
+            timed(moment + 1, TimedFault::Crash { node: NODE, kept_permille, lied: 0 }),
+            timed(moment + AWAY_US, TimedFault::Restart { node: NODE }),
         ];
         let report = Runner::new().decisions(&decisions).run(&config).report;
         assert_eq!(report.violation, None, "crash {nth}, at {moment} µs");

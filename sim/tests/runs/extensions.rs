@@ -162,7 +162,7 @@ fn a_packet_check_can_fail_a_run() {
     }
     let outcome = simulate(&short(1), &Extensions::default().packet_check(Silence));
     let violation = outcome.report.violation.unwrap();
-    assert_eq!((violation.check, violation.place), (Check::Custom, Some(2)));
+    assert_eq!((violation.check, violation.node), (Check::Custom, Some(2)));
 }
 
 #[test]

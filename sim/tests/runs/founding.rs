@@ -36,7 +36,7 @@ fn a_pause_without_a_known_fault_fails_within_ten_seconds() {
         config.stand_in = true;
         let mut world = World::create(config, None, Extensions::default());
         world.run_until(Time::from_micros(start_us)).unwrap();
-        (2..4).for_each(|node| world.places[node].process = None);
+        (2..4).for_each(|node| world.nodes[node].process = None);
         let violation = world.run_until(Time::from_micros(start_us + 10_000_000)).unwrap_err();
         assert!(violation.message.contains("is not final after"), "{violation}");
     }

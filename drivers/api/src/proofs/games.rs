@@ -118,8 +118,8 @@ async fn check_rules<F>(prove: impl Fn(Query) -> F) -> Result<(), RequestError>
 where
     F: Future<Output = Result<Proven, RequestError>>,
 {
-    match entry(prove(Query::Entry(StateKey::Council))).await?.1 {
-        Some(StateEntry::Council(reconfiguration)) => expect_games(reconfiguration.rules),
+    match entry(prove(Query::Entry(StateKey::Reconfiguration))).await?.1 {
+        Some(StateEntry::Reconfiguration(reconfiguration)) => expect_games(reconfiguration.rules),
         _ => expect_games(1),
     }
 }

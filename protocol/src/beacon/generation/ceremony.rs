@@ -82,12 +82,12 @@ impl Ceremony {
     }
 
     #[cfg(test)]
-    pub(crate) fn judge(
+    pub(crate) fn check_record(
         &self,
         record: &VerifiedRecord,
     ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
         let deals = |version, dealer| self.deals.get(&(version, dealer));
-        self.generation.judge(NETWORK, record, &deals)
+        self.generation.check_record(NETWORK, record, &deals)
     }
 
     pub(crate) fn is_said(&self, author: ValidatorIndex, kind: Kind) -> bool {

@@ -294,18 +294,17 @@ impl Generation {
 
     /// Checks whether a record can come next, and returns the dealers against which it has valid
     /// complaints. Complaints about dealers that are already excluded are not verified.
-    #[doc(alias = "check_record")]
-    pub fn judge(
+    pub fn check_record(
         &self,
         network: NetworkId,
         record: &VerifiedRecord,
         deals: &Deals<'_>,
     ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
-        self.judge_by(&Hooks::default(), network, record, deals)
+        self.check_record_by(&Hooks::default(), network, record, deals)
     }
 
-    /// Like [`judge`](Self::judge), with a simulation's hooks.
-    pub(crate) fn judge_by(
+    /// Like [`check_record`](Self::check_record), with a simulation's hooks.
+    pub(crate) fn check_record_by(
         &self,
         hooks: &Hooks,
         network: NetworkId,
@@ -355,7 +354,7 @@ impl Generation {
         record: &VerifiedRecord,
         deals: &Deals<'_>,
     ) -> Result<(), InclusionError> {
-        let held = self.judge_by(hooks, network, record, deals)?;
+        let held = self.check_record_by(hooks, network, record, deals)?;
         let Record { author, statement, .. } = record.record();
         match statement {
             Statement::Deal(deal) => _ = self.deals.insert(*author, deal.hash_by(hooks)),

@@ -1,6 +1,6 @@
 //! The timer of a stage under rules 5 (`docs/dice.md`, D1 to D3).
 //!
-//! The state's types are stable and cannot grow, so a running timer is packed into the stage's
+//! The state's encoding is fixed, so a running timer is packed into the stage's
 //! `until` (`docs/formats.md`, "The chain"). Read as a height, that value is never reached.
 
 use super::{Generation, MEMBERS, STAGE_TIMEOUT_BLOCKS, Stage};

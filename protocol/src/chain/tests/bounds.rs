@@ -28,7 +28,10 @@ impl Bounded {
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
         let reconfiguration =
             Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
-        entries.insert(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+        entries.insert(
+            StateKey::Reconfiguration,
+            StateEntry::Reconfiguration(Box::new(reconfiguration)),
+        );
         net.chain.terms.hooks.account_limits =
             AccountLimits { kept, throttled, ..AccountLimits::default() };
         net.adopt(State::from_entries(entries).unwrap());

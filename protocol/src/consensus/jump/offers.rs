@@ -226,6 +226,6 @@ impl Consensus {
         let finalized = self.tree.root().view;
         let offer =
             ViewResponse::offer(signer.index, &signer.key, &self.context, finalized, target);
-        Some(Message::Testimony(offer))
+        Some(Message::BroadcastViewResponse(offer))
     }
 }

@@ -58,14 +58,14 @@ impl Consensus {
             }
             Message::Proposal(_)
             | Message::Block(_)
-            | Message::Gathered(_)
+            | Message::Aggregate(_)
             | Message::Decided(_)
             | Message::Status(_)
             | Message::Request(_)
-            | Message::Holdings(_)
-            | Message::Inquiry(_)
-            | Message::Testimony(_)
-            | Message::Answer(_) => None,
+            | Message::VoteSummary(_)
+            | Message::ViewRequest(_)
+            | Message::BroadcastViewResponse(_)
+            | Message::ViewResponse(_) => None,
         };
         let is_unknown = |vote: &Vote| {
             self.has_jumped() && vote.view() >= self.oldest_kept_view() && !self.is_counted(vote)

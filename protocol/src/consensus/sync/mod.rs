@@ -414,15 +414,17 @@ impl Consensus {
             Message::Proposal(proposal) => self.on_proposal(link, proposal),
             Message::Vote(vote) => self.on_vote(link, vote),
             Message::Certificate(certificate) => self.on_certificate(link, certificate),
-            Message::Inquiry(view_request) => self.on_view_request(link, view_request),
-            Message::Testimony(view_response) => self.on_view_response(link, view_response),
-            Message::Answer(view_response) => self.on_answer(link, view_response),
+            Message::ViewRequest(view_request) => self.on_view_request(link, view_request),
+            Message::BroadcastViewResponse(view_response) => {
+                self.on_view_response(link, view_response)
+            }
+            Message::ViewResponse(view_response) => self.on_answer(link, view_response),
             Message::Status(status) => self.on_status(link, status),
             Message::Request(request) => self.on_request(link, request),
             Message::Block(block) => self.on_block(link, block),
             Message::Decided(decided) => self.on_decided(link, decided.into_vec()),
-            Message::Holdings(held) => self.on_vote_summary(link, held),
-            Message::Gathered(aggregate) => self.on_aggregate(link, &aggregate.quorum),
+            Message::VoteSummary(held) => self.on_vote_summary(link, held),
+            Message::Aggregate(aggregate) => self.on_aggregate(link, &aggregate.quorum),
         }
     }
 

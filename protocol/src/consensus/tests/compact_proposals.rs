@@ -32,7 +32,7 @@ fn between_two() -> Consensus {
 }
 
 fn hears(node: &mut Consensus, link: LinkId, compact_proposal: CompactProposal) -> Vec<Output> {
-    node.handle(Time::ZERO, Input::Proposed { link, headline: compact_proposal });
+    node.handle(Time::ZERO, Input::Proposed { link, compact_proposal });
     drain(node)
 }
 
@@ -147,7 +147,7 @@ fn a_leaders_second_block_is_neither_requested_nor_kept() {
     let second = Proposal { vote: notarize(leader(1), 1, hash), block };
     let evidence = Evidence { first: first.vote, second: second.vote };
     for input in [
-        Input::Proposed { link: LINK, headline: compact_proposal(&second) },
+        Input::Proposed { link: LINK, compact_proposal: compact_proposal(&second) },
         Input::Received { link: LINK, message: Message::Proposal(second) },
     ] {
         let mut node = ready(follower(1));

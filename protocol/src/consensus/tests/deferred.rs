@@ -108,7 +108,7 @@ fn a_stalled_neighbour_gets_deferred_votes_unless_they_are_forged() {
     let voters = [(); 3].map(|()| Voters::of([].into_iter()));
     let held = List::new([VoteSummary { view: View(1), voters }].into()).unwrap();
     let link = LinkId(stalled as u64);
-    node.handle(Time::ZERO, Input::Received { link, message: Message::Holdings(held) });
+    node.handle(Time::ZERO, Input::Received { link, message: Message::VoteSummary(held) });
     let message = Message::Vote(notarize(honest, 1, BLOCK));
     assert_eq!(drain(&mut node), [blame(cheat), Output::Send { link, message }]);
 }

@@ -179,7 +179,7 @@ fn next_leader_aggregates_for_an_absent_one() {
 fn silent_aggregator_costs_only_a_timeout() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 4);
     cluster.network = Box::new(|from, _, message, _| {
-        (from != 3 || !matches!(message, Message::Gathered(_))).then_some(HOP)
+        (from != 3 || !matches!(message, Message::Aggregate(_))).then_some(HOP)
     });
     cluster.run(20 * SECOND);
     cluster.assert_agreement(&[]);
@@ -189,11 +189,11 @@ fn silent_aggregator_costs_only_a_timeout() {
 #[test]
 fn invalid_aggregate_is_blamed_on_its_sender() {
     let (_, good) = messages().into_iter().find(|(name, _)| *name == "gathered").unwrap();
-    let Message::Gathered(aggregate) = &good else { unreachable!() };
+    let Message::Aggregate(aggregate) = &good else { unreachable!() };
     let Quorum::Notarization(mut other) = aggregate.quorum.clone() else { unreachable!() };
     other.block = Hash([9; 32]);
     let bad =
-        Message::Gathered(Aggregate { quorum: Quorum::Notarization(other), ..aggregate.clone() });
+        Message::Aggregate(Aggregate { quorum: Quorum::Notarization(other), ..aggregate.clone() });
     let link = LinkId(2);
     for (message, expected) in
         [(good, Output::Relay), (bad, Output::Blame { link, fault: Fault::BadCertificate })]

@@ -100,7 +100,7 @@ fn missing_votes_restart_recovery_in_an_epoch_after_the_loss() {
         }
         node.resume(Time::ZERO, 2, JournalState::Lost);
         let is_view_request = |output: &Output| {
-            matches!(output, Output::Broadcast { message: Message::Inquiry(_), .. })
+            matches!(output, Output::Broadcast { message: Message::ViewRequest(_), .. })
         };
         assert_eq!(drain(&mut node).iter().any(is_view_request), lacks_votes);
     }
@@ -198,7 +198,7 @@ fn relayed_view_requests_are_rate_limited_per_validator() {
     let mut asker = machine(4, 0, Time::ZERO);
     asker.resume(Time::ZERO, 0, JournalState::Lost);
     let view_request = drain(&mut asker).into_iter().find_map(|output| match output {
-        Output::Broadcast { message: message @ Message::Inquiry(_), .. } => Some(message),
+        Output::Broadcast { message: message @ Message::ViewRequest(_), .. } => Some(message),
         _ => None,
     });
     let mut node = ready(1);
@@ -301,7 +301,7 @@ fn certificates_of_a_final_view_are_not_stored() {
 fn an_aggregate_is_not_relayed_if_its_view_is_certified_or_final() {
     let aggregate = |except| {
         let quorum = Quorum::Notarization(notarization(&first_proposal().block, except));
-        Message::Gathered(Aggregate { by: ValidatorIndex(0), quorum })
+        Message::Aggregate(Aggregate { by: ValidatorIndex(0), quorum })
     };
     let mut node = ready(OBSERVER);
     assert_eq!(receive(&mut node, aggregate(0)), [Output::Entered(View(2)), Output::Relay]);
@@ -314,14 +314,14 @@ fn forged_view_responses_are_penalised_and_do_not_end_recovery() {
     let mut node = machine(4, 0, Time::ZERO);
     node.resume(Time::ZERO, 0, JournalState::Lost);
     let nonce = drain(&mut node).into_iter().find_map(|output| match output {
-        Output::Broadcast { message: Message::Inquiry(request), .. } => Some(request.nonce),
+        Output::Broadcast { message: Message::ViewRequest(request), .. } => Some(request.nonce),
         _ => None,
     });
     let mut response = ready(1).send_view_response(ValidatorIndex(0), nonce.unwrap()).unwrap();
     // Two responses would be enough.
     for voter in [2, 3] {
         response.voter = ValidatorIndex(voter);
-        assert_eq!(receive(&mut node, Message::Answer(response)), [BAD_SIGNATURE]);
+        assert_eq!(receive(&mut node, Message::ViewResponse(response)), [BAD_SIGNATURE]);
     }
 }
 

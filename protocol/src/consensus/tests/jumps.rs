@@ -21,7 +21,13 @@ const TARGET: u64 = 2 * MIN_JUMP;
 
 fn offer(author: u16, finalized: u64, target: u64) -> Message {
     let (voter, key) = (ValidatorIndex(author), key(author.into()));
-    Message::Testimony(ViewResponse::offer(voter, &key, &context(), View(finalized), View(target)))
+    Message::BroadcastViewResponse(ViewResponse::offer(
+        voter,
+        &key,
+        &context(),
+        View(finalized),
+        View(target),
+    ))
 }
 
 fn forged(vote: Vote) -> Vote {

@@ -129,19 +129,21 @@ fn view_request(index: usize) -> Message {
     let mut node = machine(4, index, Time::ZERO);
     node.resume(Time::ZERO, 0, JournalState::Lost);
     let asks = drain(&mut node).into_iter().find_map(|output| match output {
-        Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),
+        Output::Broadcast { message: Message::ViewRequest(view_request), .. } => Some(view_request),
         _ => None,
     });
-    Message::Inquiry(asks.unwrap())
+    Message::ViewRequest(asks.unwrap())
 }
 
 fn vouches(outputs: &[Output]) -> bool {
-    outputs.iter().any(|output| matches!(output, Output::Send { message: Message::Answer(_), .. }))
+    outputs
+        .iter()
+        .any(|output| matches!(output, Output::Send { message: Message::ViewResponse(_), .. }))
 }
 
 fn broadcasts_response(outputs: &[Output]) -> bool {
     let is = |output: &Output| {
-        matches!(output, Output::Broadcast { message: Message::Testimony(_), .. })
+        matches!(output, Output::Broadcast { message: Message::BroadcastViewResponse(_), .. })
     };
     outputs.iter().any(is)
 }
@@ -292,7 +294,7 @@ fn lagging_peer_gets_rate_limited_status_and_certificate() {
 
 /// The number of view responses that are sent over a link.
 fn responses_sent(outputs: &[Output], over: LinkId) -> usize {
-    let is = |output: &&Output| matches!(output, Output::Send { link, message: Message::Answer(_) } if *link == over);
+    let is = |output: &&Output| matches!(output, Output::Send { link, message: Message::ViewResponse(_) } if *link == over);
     outputs.iter().filter(is).count()
 }
 
@@ -339,13 +341,16 @@ fn view_response_follows_reverse_path_once_per_request() {
     let request = view_request(requester);
     let answer = |outputs: Vec<Output>| {
         let is = |output: Output| match output {
-            Output::Send { message: Message::Answer(view_response), .. } => Some(view_response),
+            Output::Send { message: Message::ViewResponse(view_response), .. } => {
+                Some(view_response)
+            }
             _ => None,
         };
         outputs.into_iter().find_map(is).unwrap()
     };
     let view_response = answer(receive(&mut ready(voter), request.clone()));
-    let (answer, aloud) = (Message::Answer(view_response), Message::Testimony(view_response));
+    let (answer, aloud) =
+        (Message::ViewResponse(view_response), Message::BroadcastViewResponse(view_response));
     let between = (0..4).find(|it| ![requester, voter].contains(it)).unwrap();
     let mut node = ready(between);
     assert_eq!(receive(&mut node, answer.clone()), vec![], "nobody asked");

@@ -523,7 +523,7 @@ fn abstention_after_missing_votes_survives_a_restart() {
         node.resume(Time::ZERO, 1, journal_state);
         assert_eq!(node.abstains().is_some(), abstains, "{journal_state:?}");
         let asks = |output: &Output| {
-            matches!(output, Output::Broadcast { message: Message::Inquiry(_), .. })
+            matches!(output, Output::Broadcast { message: Message::ViewRequest(_), .. })
         };
         assert_eq!(drain(&mut node).iter().any(asks), abstains, "{journal_state:?}");
     }

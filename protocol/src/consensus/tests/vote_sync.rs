@@ -19,10 +19,10 @@ fn vote_summary(votes: &[Vote]) -> Message {
     votes.iter().for_each(|vote| drop(receive(&mut node, Message::Vote(*vote))));
     node.send_vote_summary();
     let asked = drain(&mut node).into_iter().find_map(|output| match output {
-        Output::Send { message: Message::Holdings(held), .. } => Some(held),
+        Output::Send { message: Message::VoteSummary(held), .. } => Some(held),
         _ => None,
     });
-    Message::Holdings(asked.unwrap())
+    Message::VoteSummary(asked.unwrap())
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn vote_summaries_go_to_neighbours_round_robin() {
     let mut told = || {
         node.send_vote_summary();
         drain(&mut node).into_iter().find_map(|output| match output {
-            Output::Send { link, message: Message::Holdings(_) } => Some(link),
+            Output::Send { link, message: Message::VoteSummary(_) } => Some(link),
             _ => None,
         })
     };
@@ -64,11 +64,11 @@ fn vote_summary_with_unknown_views_gets_available_votes() {
     let mut node = ready(follower(1));
     let vote = notarize(0, 1, first_proposal().block.hash());
     receive(&mut node, Message::Vote(vote));
-    let Message::Holdings(held) = vote_summary(&[]) else { unreachable!("it is made so") };
+    let Message::VoteSummary(held) = vote_summary(&[]) else { unreachable!("it is made so") };
     let none = held.iter().next().unwrap().voters.clone();
     let strange =
         [u64::MAX, 0, 1, 2].map(|view| VoteSummary { view: View(view), voters: none.clone() });
-    let message = Message::Holdings(List::new(strange.to_vec()).unwrap());
+    let message = Message::VoteSummary(List::new(strange.to_vec()).unwrap());
     let message = decode(&encode(&message), 1 << 16).unwrap();
     let votes = receive(&mut node, message).into_iter().filter(
         |output| matches!(output, Output::Send { message: Message::Vote(it), .. } if *it == vote),

@@ -52,7 +52,7 @@ pub(crate) fn recent(net: &Net) -> Recent {
 
 /// Builds the complete response with this result.
 pub(crate) fn answer(recent: &Recent, request: Request, found: Found) -> Response {
-    Response { subject: request.subject, trail: recent.above(request.above), found }
+    Response { query: request.query, header_chain: recent.above(request.above), found }
 }
 
 /// A light node with its neighbours.
@@ -189,7 +189,7 @@ impl LightCluster {
                     self.said.push(output);
                 }
                 LightOutput::Action(_)
-                | LightOutput::Answer { .. }
+                | LightOutput::Response { .. }
                 | LightOutput::Submitted { .. }
                 | LightOutput::Keep(_) => {
                     self.said.push(output);

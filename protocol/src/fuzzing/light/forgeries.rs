@@ -32,10 +32,10 @@ pub(super) fn bend(answer: &mut Response, request: Request, choices: &mut Choice
     let change = choices.below(10);
     steps::detail(format_args!("with {}", CHANGES[change as usize]));
     match change {
-        0 => answer.trail = None,
-        1 => answer.trail = any_moment(choices).recent.above(request.above),
+        0 => answer.header_chain = None,
+        1 => answer.header_chain = any_moment(choices).recent.above(request.above),
         2 | 3 => {
-            if let Some(header_chain) = &mut answer.trail {
+            if let Some(header_chain) = &mut answer.header_chain {
                 let headers = &header_chain.headers;
                 if let Some(last) = headers.last().copied() {
                     header_chain.finalization = forged(&last, choices);
@@ -43,19 +43,19 @@ pub(super) fn bend(answer: &mut Response, request: Request, choices: &mut Choice
             }
         }
         4 => {
-            if let Some(header_chain) = &mut answer.trail {
+            if let Some(header_chain) = &mut answer.header_chain {
                 reorder(header_chain, choices);
             }
         }
         5 => {
-            if let Some(header_chain) = &mut answer.trail {
+            if let Some(header_chain) = &mut answer.header_chain {
                 rewrite(header_chain, choices);
             }
         }
         6 => answer.found = any_moment(choices).answer(request).found,
         7 => {
             let query = query(choices);
-            answer.found = any_moment(choices).answer(Request { subject: query, ..request }).found;
+            answer.found = any_moment(choices).answer(Request { query, ..request }).found;
         }
         8 => enrich(&mut answer.found, choices),
         _ => {

@@ -108,7 +108,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
                 let material = net.rolls.material(TABLE, round);
                 let receipt =
                     material.and_then(|material| material.receipt(player)).map(|mut receipt| {
-                        let last = receipt.trail.last().copied().unwrap_or(receipt.header);
+                        let last = receipt.header_chain.last().copied().unwrap_or(receipt.header);
                         receipt.finalization = net.sign_with(&last, signers);
                         Box::new(receipt)
                     });
@@ -123,8 +123,8 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
 
 impl Moment {
     fn answer(&self, request: Request) -> Response {
-        let found = found(&self.state, &request.subject).unwrap_or_else(|| {
-            let Query::Receipt { table, round, player } = request.subject else {
+        let found = found(&self.state, &request.query).unwrap_or_else(|| {
+            let Query::Receipt { table, round, player } = request.query else {
                 return Found::Headers;
             };
             let receipt = if table == TABLE { self.receipts.get(&(round, player)) } else { None };
@@ -261,7 +261,7 @@ impl Play {
             return self.babble(choices);
         };
         if self.honest.contains(&link) {
-            steps::step(format_args!("neighbour {} answers {:?}", link.0, request.subject));
+            steps::step(format_args!("neighbour {} answers {:?}", link.0, request.query));
             let answer = Self::moments()[self.newest].answer(request);
             return self.cluster.tell(link, Packet::Light(answer).encode());
         }
@@ -269,7 +269,7 @@ impl Play {
     }
 
     fn forgery(&mut self, link: LinkId, request: Request, choices: &mut Choices<'_>) {
-        steps::step(format_args!("neighbour {} forges an answer to {:?}", link.0, request.subject));
+        steps::step(format_args!("neighbour {} forges an answer to {:?}", link.0, request.query));
         let mut forgery = any_moment(choices).answer(request);
         for _ in 0..choices.below(4) {
             bend(&mut forgery, request, choices);
@@ -287,7 +287,7 @@ impl Play {
             return;
         }
         let link = choices.pick(&hostile);
-        let request = Request { above: Height(choices.below(4)), subject: query(choices) };
+        let request = Request { above: Height(choices.below(4)), query: query(choices) };
         let packet = match choices.below(4) {
             0 => {
                 steps::step(format_args!("neighbour {} claims the highest height", link.0));
@@ -295,7 +295,7 @@ impl Play {
                 Packet::Consensus(consensus::Message::Status(status))
             }
             1 => {
-                steps::step(format_args!("neighbour {} asks for {:?}", link.0, request.subject));
+                steps::step(format_args!("neighbour {} asks for {:?}", link.0, request.query));
                 Packet::AskLight(request)
             }
             2 => return self.forgery(link, request, choices),
@@ -335,7 +335,7 @@ impl Play {
         self.check_pushes();
         for output in core::mem::take(&mut self.cluster.said) {
             match output {
-                LightOutput::Answer { question: request, answer } => {
+                LightOutput::Response { request, answer } => {
                     let waited = self.waiting.remove(&request);
                     let Some(PendingQuery { query, height, deadline }) = waited else {
                         panic!("{request:?} is answered once")
@@ -346,9 +346,9 @@ impl Play {
                         Err(QueryError::Halted | QueryError::Full) => panic!("it goes on"),
                         Err(
                             QueryError::NoNeighbour
-                            | QueryError::Lack(_)
+                            | QueryError::Unavailable(_)
                             | QueryError::TooSlow
-                            | QueryError::Lied,
+                            | QueryError::InvalidProofs,
                         ) => {}
                     }
                 }

@@ -63,7 +63,7 @@ fn build(
     mut choices: Option<&mut Choices<'_>>,
 ) -> Push {
     let mut answer = |query| {
-        let request = Request { above: subscription.above, subject: query };
+        let request = Request { above: subscription.above, query };
         let (mut answer, mut claims_unchanged) = (moment.answer(request), false);
         match choices.as_deref_mut().map(|choices| (choices.below(6), choices)) {
             Some((1, choices)) => bend(&mut answer, request, choices),
@@ -76,7 +76,7 @@ fn build(
         (answer, claims_unchanged)
     };
     let honest = || moment.recent.above(subscription.above).expect("every block is signed");
-    let header_chain = answer(Query::Headers).0.trail.unwrap_or_else(honest);
+    let header_chain = answer(Query::Headers).0.header_chain.unwrap_or_else(honest);
     let entries = subscription.keys.iter().map(|key| {
         let (answer, claims_unchanged) = answer(Query::Entry(*key));
         match answer.found {
@@ -96,7 +96,7 @@ fn build(
         if let Found::Receipt(receipt) = found { Some(*receipt) } else { None }
     });
     let receipts = List::new(receipts.collect()).expect("at most three");
-    Push { id: subscription.id, sequence, trail: header_chain, entries, receipts }
+    Push { id: subscription.id, sequence, header_chain, entries, receipts }
 }
 
 /// Returns an honest push with an entry, an absence and a receipt.

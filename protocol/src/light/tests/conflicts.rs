@@ -45,7 +45,7 @@ fn show_end(follower: &mut Follower, net: &Net, last: &Header) -> Result<Verifie
     let (_, proof) = net.ledger.state().prove(&StateKey::Meta).unwrap();
     let found = Found::Entry(StateEntry::End(end_after(net, last).into()).into(), proof);
     let query = Query::Entry(StateKey::End(Epoch(0)));
-    follower.verify(&query, Height(0), Response { subject: query, trail: None, found })
+    follower.verify(&query, Height(0), Response { query, header_chain: None, found })
 }
 
 /// Another header at the same height.
@@ -75,8 +75,8 @@ fn jump_in_an_earlier_epoch_shows_that_the_game_was_restored() {
     let net = Net::new(3, "light");
     let (mut follower, tip) = follower_of(&net);
     show_end(&mut follower, &net, &tip).unwrap();
-    let trail = Some(finalized(&net, Header { view: View(1 << 40), ..tip }));
-    let response = Response { subject: Query::Headers, trail, found: Found::Headers };
+    let header_chain = Some(finalized(&net, Header { view: View(1 << 40), ..tip }));
+    let response = Response { query: Query::Headers, header_chain, found: Found::Headers };
     let restored = Err(VerifyError::Contradiction(RESTORED_GAME.into()));
     assert_eq!(follower.verify(&Query::Headers, Height(0), response), restored);
 }
@@ -84,9 +84,9 @@ fn jump_in_an_earlier_epoch_shows_that_the_game_was_restored() {
 #[test]
 fn valid_proof_under_another_subject_is_rejected() {
     let net = Net::new(4, "light");
-    let honest = answer(&net, Request { above: Height(0), subject: account(1) });
+    let honest = answer(&net, Request { above: Height(0), query: account(1) });
     let mut follower = Follower::new(net.ledger.genesis.clone());
-    let response = Response { subject: account(2), ..honest };
+    let response = Response { query: account(2), ..honest };
     assert_eq!(follower.verify(&account(1), Height(0), response), UNPROVEN);
 }
 
@@ -97,7 +97,7 @@ fn receipt_for_a_player_does_not_answer_a_query_for_none() {
     let query = Query::Receipt { table: TABLE, round, player: None };
     let found = Found::Receipt(net.receipt(round, Some(2)).into());
     let mut follower = Follower::new(net.ledger.genesis.clone());
-    let response = Response { subject: query, trail: None, found };
+    let response = Response { query, header_chain: None, found };
     assert_eq!(follower.verify(&query, Height(0), response), UNPROVEN);
 }
 
@@ -109,7 +109,7 @@ fn receipt_of_a_conflicting_block_is_a_contradiction() {
     let mut follower = Follower::new(net.ledger.genesis.clone());
     follower.follow(&finalized(&net, rival_of(&receipt.header))).unwrap();
     let query = Query::Receipt { table: TABLE, round, player: None };
-    let response = Response { subject: query, trail: None, found: Found::Receipt(receipt.into()) };
+    let response = Response { query, header_chain: None, found: Found::Receipt(receipt.into()) };
     let result = follower.verify(&query, Height(0), response);
     assert!(matches!(result, Err(VerifyError::Contradiction(_))), "{result:?}");
 }

@@ -78,9 +78,9 @@ fn newest_headers(net: &Net) -> HeaderChain {
 }
 
 /// A push without entries.
-fn push(id: u64, sequence: u64, trail: HeaderChain, receipts: Vec<Receipt>) -> Bytes {
+fn push(id: u64, sequence: u64, header_chain: HeaderChain, receipts: Vec<Receipt>) -> Bytes {
     let (entries, receipts) = (List::new(Vec::new()).unwrap(), List::new(receipts).unwrap());
-    PushMessage::Push(Push { id, sequence, trail, entries, receipts }.into()).encode()
+    PushMessage::Push(Push { id, sequence, header_chain, entries, receipts }.into()).encode()
 }
 
 #[test]
@@ -146,14 +146,14 @@ fn query_is_repeated_once_if_its_proof_is_too_large() {
     let mut fixture = LightFixture::new(&[honestly]);
     let id = fixture.light.ask(account(STRANGER)).unwrap();
     let found = Found::Nothing(Unavailable::TooLarge);
-    let too_large = Packet::Light(Response { subject: account(STRANGER), trail: None, found });
+    let too_large = Packet::Light(Response { query: account(STRANGER), header_chain: None, found });
     for _ in 0..2 {
-        let requested = fixture.light.asked.drain(..).map(|(_, request)| request.subject);
+        let requested = fixture.light.asked.drain(..).map(|(_, request)| request.query);
         assert_eq!(requested.collect::<Vec<_>>(), [account(STRANGER)]);
         fixture.light.tell(LINK, too_large.encode());
     }
-    let answer = Err(QueryError::Lack(Unavailable::TooLarge));
-    assert!(fixture.light.said.contains(&LightOutput::Answer { question: id, answer }));
+    let answer = Err(QueryError::Unavailable(Unavailable::TooLarge));
+    assert!(fixture.light.said.contains(&LightOutput::Response { request: id, answer }));
 }
 
 #[test]
@@ -194,8 +194,8 @@ fn pushed_receipt_starts_no_query_while_too_many_are_pending() {
     let round = net.round();
     net.roll(1);
     let receipt = net.node(0).rolls().material(TABLE, round).unwrap().receipt(None).unwrap();
-    let headers = List::new([&[receipt.header][..], &receipt.trail[..]].concat()).unwrap();
-    let trail = HeaderChain { headers, finalization: receipt.finalization.clone() };
+    let headers = List::new([&[receipt.header][..], &receipt.header_chain[..]].concat()).unwrap();
+    let header_chain = HeaderChain { headers, finalization: receipt.finalization.clone() };
     let query = Query::Receipt { table: TABLE, round, player: None };
 
     for pending in [LIMIT - 1, LIMIT] {
@@ -210,8 +210,8 @@ fn pushed_receipt_starts_no_query_while_too_many_are_pending() {
             cluster.light.submit(cluster.now, Command::Submit(signed)).unwrap();
         }
         cluster.run_for(SECOND / 2);
-        cluster.tell(LINK, push(1, 0, trail.clone(), vec![receipt.clone()]));
-        let is_queried = cluster.asked.iter().any(|(_, request)| request.subject == query);
+        cluster.tell(LINK, push(1, 0, header_chain.clone(), vec![receipt.clone()]));
+        let is_queried = cluster.asked.iter().any(|(_, request)| request.query == query);
         assert_eq!(is_queried, pending < LIMIT);
     }
 }

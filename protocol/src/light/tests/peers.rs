@@ -64,7 +64,7 @@ fn peer_responding_unavailable_is_deprioritised() {
 #[test]
 fn false_claims_of_a_later_epoch_do_not_delay_transactions() {
     let claiming: Bend = |mut answer| {
-        let header_chain = answer.trail.as_mut().unwrap();
+        let header_chain = answer.header_chain.as_mut().unwrap();
         let mut last = *header_chain.headers.last().unwrap();
         last.epoch.0 += 1;
         header_chain.headers = List::new(vec![last]).unwrap();

@@ -107,7 +107,7 @@ pub(in crate::mesh) enum Input {
     /// Forget a message that was relayed, after [`DISCARDED_FOR`].
     Discard { body: Bytes },
     /// Messages of a series before this number are obsolete.
-    Past { series: u8, below: u64 },
+    Obsolete { series: u8, below: u64 },
     /// The deadline has passed.
     Tick,
 }
@@ -254,7 +254,7 @@ impl Plumtree {
                 self.discarded
                     .push_back((now + DISCARDED_FOR, MessageId::of(Attempt::default(), &body)));
             }
-            Input::Past { series, below } => self.cache.pass(series, below),
+            Input::Obsolete { series, below } => self.cache.pass(series, below),
             Input::Tick => {}
         }
         self.keep_time(now);

@@ -120,7 +120,7 @@ fn new_messages_do_not_starve_a_link_of_its_turn() {
 fn obsolete_messages_are_not_announced_to_many_links() {
     let mut tree = full_mesh(17, 4);
     relay(&mut tree, Time::ZERO, 0);
-    tree.handle(Time::ZERO, Input::Past { series: 0, below: 1 });
+    tree.handle(Time::ZERO, Input::Obsolete { series: 0, below: 1 });
     assert_eq!(frames_per_turn(&mut tree), [0]);
 }
 

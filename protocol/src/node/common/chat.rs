@@ -116,7 +116,8 @@ impl Messenger {
         let text = List::new(encode(&Content::Words(words.clone())));
         let text = text.expect("a line fits in a direct message");
         self.chat.affords(now)?;
-        let id = self.direct.submit(now, to, text).map_err(|_| CommandError::TooManyLetters)?;
+        let id =
+            self.direct.submit(now, to, text).map_err(|_| CommandError::TooManyDirectMessages)?;
         Ok((command_id(id), self.chat.write(now, at, self.signer.peer(), to, words)?))
     }
 

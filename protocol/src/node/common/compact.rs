@@ -29,8 +29,7 @@ pub(crate) const COMPACT_IN_EPOCH: u8 = 2;
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub struct Compact {
     /// Everything but the body.
-    #[doc(alias = "compact_proposal")]
-    pub headline: CompactProposal,
+    pub compact_proposal: CompactProposal,
     outline: Outline,
 }
 
@@ -69,7 +68,7 @@ pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
         compact.is_consistent().then_some((epoch, compact))
     })?;
     let body = chain.fill(&compact.outline)?;
-    let CompactProposal { header, justification, vote } = compact.headline;
+    let CompactProposal { header, justification, vote } = compact.compact_proposal;
     let block = Block { header, body, justification };
     if !block.is_intact_by(chain.hooks()) {
         return None;
@@ -92,13 +91,14 @@ impl Compact {
             return None;
         }
         let outline = Body::decode(&body).ok()?.outline();
-        let compact = Self { headline: CompactProposal { header, justification, vote }, outline };
+        let compact =
+            Self { compact_proposal: CompactProposal { header, justification, vote }, outline };
         compact.is_consistent().then_some(compact)
     }
 
     /// Whether it lists transactions and its contents match the header's commitment.
     pub(crate) fn is_consistent(&self) -> bool {
-        let root = self.headline.header.commitments.transactions;
+        let root = self.compact_proposal.header.commitments.transactions;
         !self.outline.transactions().is_empty() && self.outline.root() == root
     }
 }

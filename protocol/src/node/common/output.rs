@@ -51,11 +51,9 @@ pub enum LightOutput {
     /// An action, as from a full node. Never `Persist` or `Load`, since there is no journal.
     Action(Action),
     /// The result of [`LightNode::ask`](crate::node::LightNode::ask).
-    #[doc(alias = "Response")]
-    Answer {
+    Response {
         /// The query's ID.
-        #[doc(alias = "request_id")]
-        question: RequestId,
+        request: RequestId,
         /// The verified answer, or the reason why there is none.
         answer: Result<Proven, QueryError>,
     },
@@ -115,15 +113,13 @@ pub enum QueryError {
     NoNeighbour,
     /// None of the queried peers had an answer. Holds the last peer's reason.
     #[error("{0}")]
-    #[doc(alias = "Unavailable")]
-    Lack(Unavailable),
+    Unavailable(Unavailable),
     /// The query timed out.
     #[error("no peer answered in time")]
     TooSlow,
     /// The queried peers returned invalid proofs, and no other peer is connected.
     #[error("the queried peers sent invalid proofs, and no other peer is connected")]
-    #[doc(alias = "VerifyError")]
-    Lied,
+    InvalidProofs,
     /// Too many queries are already pending.
     #[error("too many queries are pending; try again later")]
     Full,

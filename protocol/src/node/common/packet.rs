@@ -149,8 +149,7 @@ pub enum Packet {
         /// The transaction.
         id: TransactionId,
         /// Its status.
-        #[doc(alias = "submit_status")]
-        reaction: light::SubmitStatus,
+        status: light::SubmitStatus,
     },
     /// A consensus packet after epoch 0. Sent only to peers whose greeting has arrived.
     InEpoch {
@@ -291,7 +290,7 @@ impl Packet {
             Self::Snapshot(_) => direct(Sync),
             Self::AskPart { .. } => direct(Control).costs(1),
             Self::Part { .. } => direct(Sync),
-            Self::AskLight(request) => direct(Control).costs(match request.subject {
+            Self::AskLight(request) => direct(Control).costs(match request.query {
                 light::Query::Headers => 1,
                 light::Query::Entry(_) => 5,
                 // May combine a quorum of coin shares, and settle the roll.
@@ -301,7 +300,7 @@ impl Packet {
             Self::Letter(_) => direct(Talk).unsealed(),
             Self::Chat(line) => gossip(Talk).by_peer(line.author().peer),
             // The hashes were checked against the header, and the mempool lookup failed.
-            Self::Compact(Compact { headline: compact_proposal, .. }) => {
+            Self::Compact(Compact { compact_proposal, .. }) => {
                 proposal(&compact_proposal.vote, Epoch(0)).costs(5)
             }
             Self::Sealed { lane, .. } => gossip(*lane),
@@ -317,7 +316,7 @@ impl Packet {
             Self::InEpoch { epoch, agreement } => match agreement {
                 Agreement::Consensus(message) => of_consensus(message, *epoch),
                 Agreement::Finalize { vote, .. } => gossip(Votes).by_validator(vote.voter),
-                Agreement::Compact(Compact { headline: compact_proposal, .. }) => {
+                Agreement::Compact(Compact { compact_proposal, .. }) => {
                     proposal(&compact_proposal.vote, *epoch).costs(5)
                 }
             },
@@ -372,18 +371,18 @@ const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
             };
             gossip(Votes).until(series, vote.view())
         }
-        Message::Gathered(Aggregate { quorum: Quorum::Notarization(notarization), .. }) => {
+        Message::Aggregate(Aggregate { quorum: Quorum::Notarization(notarization), .. }) => {
             gossip(Votes).until(views(epoch), notarization.view)
         }
-        Message::Gathered(Aggregate { quorum: Quorum::Finalization(finalization), .. }) => {
+        Message::Aggregate(Aggregate { quorum: Quorum::Finalization(finalization), .. }) => {
             gossip(Votes).until(final_views(epoch), finalization.view)
         }
         Message::Certificate(certificate) => direct(Votes).until(views(epoch), certificate.view()),
-        Message::Inquiry(_) | Message::Testimony(_) => gossip(Votes).costs(1),
-        Message::Answer(_) => direct(Votes).costs(1),
+        Message::ViewRequest(_) | Message::BroadcastViewResponse(_) => gossip(Votes).costs(1),
+        Message::ViewResponse(_) => direct(Votes).costs(1),
         Message::Status(_) => direct(Control),
         Message::Request(_) => direct(Control).costs(1),
-        Message::Holdings(_) => direct(Control).costs(5),
+        Message::VoteSummary(_) => direct(Control).costs(5),
         // The current view waits for it, so it must not queue behind transactions.
         Message::Block(_) => direct(Votes),
         Message::Decided(_) => direct(Sync),

@@ -268,7 +268,7 @@ impl Node {
             Command::Operate(operation) => self.submit_local(self.sign(operation)?)?,
             Command::Submit(signed) => {
                 let transaction =
-                    self.chain.verify_once(&signed).map_err(|_| CommandError::NotAuthentic)?;
+                    self.chain.verify_once(&signed).map_err(|_| CommandError::Authentication)?;
                 self.submit_local(transaction)?
             }
             Command::Say { room, words } => self.send_chat(room, words)?,

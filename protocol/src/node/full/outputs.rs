@@ -90,7 +90,7 @@ impl Node {
                 }
                 self.dice.handle(self.now, beacon::Input::Entered { view });
                 let (series, below) = (packet::views(epoch), view.0.saturating_sub(1));
-                self.mesh.handle(self.now, mesh::Input::Past { series, below });
+                self.mesh.handle(self.now, mesh::Input::Obsolete { series, below });
                 self.notify(Notice::Entered { view });
             }
             consensus::Output::Forgotten => {
@@ -178,7 +178,7 @@ impl Node {
             self.report_misconduct(dealer, "dealt a share that does not fit");
         }
         let series = packet::final_views(header.epoch);
-        self.mesh.handle(self.now, mesh::Input::Past { series, below: header.view.0 });
+        self.mesh.handle(self.now, mesh::Input::Obsolete { series, below: header.view.0 });
         let (height, view, time) = (header.height, header.view, header.time);
         let transactions = effects.executed.len() as u32;
         self.notify(Notice::Finalized { height, view, hash, time, transactions });

@@ -100,7 +100,7 @@ impl LightSetup {
 /// let id = node.ask(Time::ZERO, Query::Headers)?;
 /// let result = loop {
 ///     match node.poll_output() {
-///         Some(LightOutput::Answer { question, answer }) if question == id => break answer,
+///         Some(LightOutput::Response { request, answer }) if request == id => break answer,
 ///         Some(_) => {} // A real driver executes actions, and stores the bytes of `Keep`.
 ///         None => node.handle(node.deadline().ok_or("the node has halted")?, Event::Tick),
 ///     }
@@ -280,7 +280,8 @@ impl LightNode {
             Command::Operate(operation) => self.outbox.submit(now, operation)?,
             Command::Submit(signed) => {
                 let network = self.follower.genesis().network();
-                let transaction = signed.verify(network).map_err(|_| CommandError::NotAuthentic)?;
+                let transaction =
+                    signed.verify(network).map_err(|_| CommandError::Authentication)?;
                 self.outbox.submit_signed(now, self.follower.height(), transaction)?
             }
             Command::Say { room, words } => {
@@ -288,7 +289,7 @@ impl LightNode {
                 self.outbox.acknowledge(id)
             }
             Command::Rotate { .. } | Command::Endorse { .. } => {
-                return Err(CommandError::NoRotation(RotationError::NotAValidator));
+                return Err(CommandError::Rotation(RotationError::NotAValidator));
             }
             Command::Upgrade => return Err(CommandError::Rejected(Rejection::NotAValidator)),
         };

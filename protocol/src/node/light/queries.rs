@@ -97,7 +97,8 @@ struct SentRequest {
 }
 
 impl LightNode {
-    /// Starts a query, which tries one peer after another. [`LightOutput::Answer`] has the result.
+    /// Starts a query, which tries one peer after another. [`LightOutput::Response`] has the
+    /// result.
     ///
     /// # Errors
     ///
@@ -179,7 +180,7 @@ impl LightNode {
         if peer.request.replace((above, now)).is_some() {
             self.demote(link);
         }
-        self.unicast(link, &Packet::AskLight(Request { above, subject: Query::Headers }));
+        self.unicast(link, &Packet::AskLight(Request { above, query: Query::Headers }));
     }
 
     /// Sends queries to peers, and fails those that no peer can answer. Returns whether it must
@@ -223,7 +224,7 @@ impl LightNode {
                         Some(SentRequest { link, min_height: above, timeout: now + timeout });
                     let requested = request_for(query.query, &self.follower);
                     query.asked = requested;
-                    self.unicast(link, &Packet::AskLight(Request { above, subject: requested }));
+                    self.unicast(link, &Packet::AskLight(Request { above, query: requested }));
                     has_sent = true;
                 }
                 // The query has timed out, or all peers have been tried.
@@ -248,7 +249,7 @@ impl LightNode {
     }
 
     pub(super) fn on_answer(&mut self, link: LinkId, mut answer: Response) {
-        let requested = answer.subject;
+        let requested = answer.query;
         let mut min_height = None;
         let mut ids: Vec<RequestId> = Vec::new();
         if requested == Query::Headers {
@@ -266,7 +267,7 @@ impl LightNode {
         // Ignore late responses.
         let Some(min_height) = min_height else { return };
         if self.distrusts(link) {
-            return self.retry_elsewhere(&ids, QueryError::Lack(Unavailable::Behind));
+            return self.retry_elsewhere(&ids, QueryError::Unavailable(Unavailable::Behind));
         }
         if self.request_slices(link, &answer.found) && !matches!(answer.found, Found::Absent(_)) {
             // Retry; the proof now fits.
@@ -276,12 +277,12 @@ impl LightNode {
             return;
         }
         if self.distrusts_after_end(link, &answer.found) {
-            answer.trail = None;
+            answer.header_chain = None;
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
         // A validator's headers are current even if they are older than this node's tip.
-        let checked = match &answer.trail {
+        let checked = match &answer.header_chain {
             Some(headers) if self.is_validator_link(link) => {
                 self.follower.check_earlier(headers, true)
             }
@@ -307,10 +308,10 @@ impl LightNode {
                 }
             }
             Ok(Verified::Nothing(unavailable)) => {
-                self.retry_elsewhere(&ids, QueryError::Lack(unavailable))
+                self.retry_elsewhere(&ids, QueryError::Unavailable(unavailable))
             }
             Err(FollowError::Unproven(fault)) => {
-                self.retry_elsewhere(&ids, QueryError::Lied);
+                self.retry_elsewhere(&ids, QueryError::InvalidProofs);
                 self.penalise(link, fault);
             }
             Err(FollowError::Halt(halt)) => self.halt(halt),
@@ -364,7 +365,7 @@ impl LightNode {
     fn complete(&mut self, id: RequestId, link: LinkId, proven: &Proven) {
         if matches!(proven, Proven::Entry(_, None)) && self.internal.get(&id).is_some_and(is_end) {
             // This proves only that the epoch had not ended at this peer's height.
-            return self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Behind));
+            return self.retry_elsewhere(&[id], QueryError::Unavailable(Unavailable::Behind));
         }
         let is_unsure =
             matches!(proven, Proven::Receipt(receipt, _) if self.may_be_redrawn(receipt));
@@ -378,8 +379,7 @@ impl LightNode {
                 let timeout = self.now + REQUEST_TIMEOUT;
                 query.request = Some(SentRequest { link, min_height: Height(0), timeout });
                 let above = self.follower.height();
-                return self
-                    .unicast(link, &Packet::AskLight(Request { above, subject: requested }));
+                return self.unicast(link, &Packet::AskLight(Request { above, query: requested }));
             }
             Proven::Entry(header, entry) if query.asked != query.query => {
                 return self.confirm(id, link, header, entry.as_deref());
@@ -422,17 +422,17 @@ impl LightNode {
                 self.answer(id, Ok(proven));
             }
             Settlement::Void => {
-                self.retry_elsewhere(&[id], QueryError::Lied);
+                self.retry_elsewhere(&[id], QueryError::InvalidProofs);
                 self.penalise(link, Fault::BadBlock);
             }
             Settlement::Pending => {
-                self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Unsettled))
+                self.retry_elsewhere(&[id], QueryError::Unavailable(Unavailable::Unsettled))
             }
             Settlement::Unknown => {
                 if query.unconfirmed.as_ref().is_none_or(|(highest, _)| *highest < height) {
                     query.unconfirmed = Some((height, proven));
                 }
-                self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Behind));
+                self.retry_elsewhere(&[id], QueryError::Unavailable(Unavailable::Behind));
             }
         }
     }
@@ -517,7 +517,7 @@ impl LightNode {
                     self.subscriber.report_receipt(query, proven);
                 }
             }
-            None => self.output(LightOutput::Answer { question: request, answer }),
+            None => self.output(LightOutput::Response { request, answer }),
         }
     }
 
@@ -588,7 +588,10 @@ mod tests {
     fn keys_of_later_rules_are_not_requested() {
         let follower = Follower::new(crate::testing::TestChain::new(1, 1).genesis);
         let request = |key| request_for(Query::Entry(key), &follower);
-        assert_eq!([StateKey::Applicants, StateKey::Council].map(request), [Query::Headers; 2]);
+        assert_eq!(
+            [StateKey::Applicants, StateKey::Reconfiguration].map(request),
+            [Query::Headers; 2]
+        );
         let known = [StateKey::Meta, StateKey::End(Epoch(0))];
         assert_eq!(known.map(request), known.map(Query::Entry));
     }

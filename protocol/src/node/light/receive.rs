@@ -107,7 +107,7 @@ impl LightNode {
                     Err(FollowError::Halt(halt)) => self.halt(halt),
                 }
             }
-            Ok(Packet::Reaction { id, reaction: submit_status }) => {
+            Ok(Packet::Reaction { id, status: submit_status }) => {
                 self.outbox.on_submit_status(link, &id, submit_status)
             }
             Ok(Packet::Chat(line)) => self.on_chat(link, &line),

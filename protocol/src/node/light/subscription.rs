@@ -285,9 +285,9 @@ impl LightNode {
 
     /// Verifies the next push of a peer, and reports what is new.
     fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), FollowError> {
-        let Push { sequence, trail: header_chain, entries, receipts, .. } = push;
+        let Push { sequence, header_chain, entries, receipts, .. } = push;
         let query = Query::Headers;
-        let headers = Response { subject: query, trail: Some(header_chain), found: Found::Headers };
+        let headers = Response { query, header_chain: Some(header_chain), found: Found::Headers };
         let verified = self.follower.accept(&query, Height(0), headers)?;
         let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return Ok(()) };
         let Verified::Proven(Proven::Headers(header)) = verified else {
@@ -336,7 +336,7 @@ impl LightNode {
         }
         let query = Query::Receipt { table, round, player: None };
         let answer =
-            Response { subject: query, trail: None, found: Found::Receipt(Box::new(receipt)) };
+            Response { query, header_chain: None, found: Found::Receipt(Box::new(receipt)) };
         let Verified::Proven(proven) = self.follower.accept(&query, Height(0), answer)? else {
             return Ok(());
         };

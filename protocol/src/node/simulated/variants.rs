@@ -39,17 +39,26 @@ pub(in crate::node) fn count_record(outcome: &Result<(), RecordPoolError>, cover
     }
 }
 
+/// Joins a label and the first of some names.
+macro_rules! name {
+    ($label:literal, $first:ident $($other:ident)?) => {
+        concat!($label, "::", stringify!($first))
+    };
+}
+
 /// Lists the variants of enums, each with the field that holds another such enum. The matches are
-/// exhaustive, so a new variant breaks the build.
+/// exhaustive, so a new variant breaks the build. `as` gives the name in reports, if it differs.
 macro_rules! variants {
-    ($($label:literal = $type:ty { $($variant:ident $(($field:tt))?),* $(,)? })*) => {
-        const NAMES: &[&[&str]] = &[$(&[$(concat!($label, "::", stringify!($variant))),*]),*];
+    ($($label:literal = $type:ty {
+        $($variant:ident $(as $name:ident)? $(($field:tt))?),* $(,)?
+    })*) => {
+        const NAMES: &[&[&str]] = &[$(&[$(name!($label, $($name)? $variant)),*]),*];
 
         $(impl Variant for $type {
             fn count(&self, coverage: &Coverage) {
                 match self {
                     $(Self::$variant { $($field: inner,)? .. } => {
-                        coverage.count(concat!($label, "::", stringify!($variant)));
+                        coverage.count(name!($label, $($name)? $variant));
                         $(let _ = stringify!($field); inner.count(coverage);)?
                     })*
                 }
@@ -60,9 +69,9 @@ macro_rules! variants {
 
 variants! {
     "Invalid" = BlockError {
-        UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin, Untrue(why),
-        BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why), WrongCommitments,
-        EpochIsOver, NotOver, BadEnd, TooManySettlements,
+        UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin,
+        InvalidRecord as Untrue(why), BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why),
+        WrongCommitments, EpochIsOver, NotOver, BadEnd, TooManySettlements,
     }
     "Rejection" = Rejection {
         NoAccount, NonceUsed, NonceTooFar, Expired, ExpiryTooFar, NoRoom, NothingToTransfer,
@@ -94,10 +103,13 @@ variants! {
         NoGeneration, Early, Late, Excluded, Repeated, OtherDeals, NoSuchDeal, FalseComplaint,
         NoRoom,
     }
-    "RecordRefusal" = RecordPoolError { Known, Untrue(0), Bad(0), Occupied, Evidence }
+    "RecordRefusal" = RecordPoolError {
+        Known, InvalidRecord as Untrue(0), Bad(0), Occupied, Evidence,
+    }
     "Refusal" = CommandError {
-        Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk, TooManyLetters,
-        ToOneself, NoRotation, NotAuthentic, Halted, Muted,
+        Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk,
+        TooManyDirectMessages as TooManyLetters, ToOneself, Rotation as NoRotation,
+        Authentication as NotAuthentic, Halted, Muted,
     }
     "Fault" = Fault {
         Malformed, Handshake, WrongNetwork, TooLittleWork, WrongIdentity, Decryption, TooLarge,

@@ -89,7 +89,7 @@ fn requests_for_a_crowded_bucket_in_bulk_are_throttled() {
     net.crash(1);
     net.start(1);
     net.run_for(SECOND);
-    let request = crate::light::Request { above: Height(0), subject: Query::Entry(key(0)) };
+    let request = crate::light::Request { above: Height(0), query: Query::Entry(key(0)) };
     let link = net.hosts[1].links[&0];
     let node = net.hosts[1].node.as_mut().unwrap();
     (0..600).for_each(|_| node.unicast(link, &Packet::AskLight(request)));

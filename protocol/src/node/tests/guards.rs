@@ -157,7 +157,7 @@ fn show_headers(
     header_chain: HeaderChain,
 ) -> Result<Verified, VerifyError> {
     let query = Query::Headers;
-    let answer = Response { subject: query, trail: Some(header_chain), found: Found::Headers };
+    let answer = Response { query, header_chain: Some(header_chain), found: Found::Headers };
     follower.verify(&query, Height(0), answer)
 }
 
@@ -166,11 +166,7 @@ fn assert_catches_up(follower: &mut Follower, net: &Network) {
     let (node, key) = (net.node(0), StateKey::End(Epoch(0)));
     let (entry, proof) = node.state().prove(&key).unwrap();
     let (query, header_chain) = (Query::Entry(key), node.sync.headers_above(Height(0)));
-    let answer = Response {
-        subject: query,
-        trail: header_chain,
-        found: Found::Entry(entry.clone().into(), proof),
-    };
+    let answer = Response { query, header_chain, found: Found::Entry(entry.clone().into(), proof) };
     assert_eq!(follower.verify(&query, Height(0), answer).err(), None);
     assert_eq!(follower.tip(), Some(node.header()));
 }

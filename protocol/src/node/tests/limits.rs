@@ -127,7 +127,7 @@ fn largest_packets_round_trip_and_fit_through_a_relay() {
     };
     let light = |found| {
         let query = Query::Entry(StateKey::Account(cast(HASH)));
-        Packet::Light(Response { subject: query, trail: Some(header_chain.clone()), found })
+        Packet::Light(Response { query, header_chain: Some(header_chain.clone()), found })
     };
     let blocks = Message::Decided(cast(vec![decided(BODY_BYTES)]));
     let ends = page_of_ends([end(), end()].iter(), &Default::default());

@@ -219,7 +219,7 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let (client, flooders) = keys.split_first().unwrap();
     (2..4).for_each(|index| net.crash(index));
     net.flood(flooders, 1);
-    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), query: Query::Headers }));
     let share = CONGESTED_SHARE as u64;
     let signed: Vec<_> = (1..=share + 3).map(|it| net.sign(client, it, pay(&net, 1))).collect();
     let is_taken = |net: &mut Network, index: usize| {
@@ -257,7 +257,7 @@ fn a_light_node_submits_an_evicted_transaction_again() {
     for index in 0..2 {
         let link = net.hosts[index].links[&OUTSIDER];
         let status = SubmitStatus::Refused(Reason::of(&RejectReason::Rejected(Rejection::NoRoom)));
-        net.node_mut(index).unicast(link, &Packet::Reaction { id, reaction: status });
+        net.node_mut(index).unicast(link, &Packet::Reaction { id, status });
         net.deliver(index, Event::Tick);
     }
     net.run_for(SECOND / 10);

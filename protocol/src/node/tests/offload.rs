@@ -163,7 +163,7 @@ fn parked_submissions_count_against_the_limit_of_their_client() {
     let mut net = network();
     net.any_may_close = true;
     let query = Query::Headers;
-    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: query }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), query }));
     for signed in [net.transfers(1, 40), net.transfers(2, 40)].concat() {
         net.as_client(&Packet::Transaction(signed));
     }
@@ -179,7 +179,7 @@ fn parked_submissions_count_against_the_limit_of_their_client() {
 fn a_parked_submission_takes_the_room_of_a_throttled_client() {
     let mut net = network();
     let query = Query::Headers;
-    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: query }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), query }));
     let pending = net.transfers(1, 64);
     pending.iter().for_each(|signed| net.as_client(&Packet::Transaction(signed.clone())));
     let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
@@ -202,7 +202,7 @@ fn a_throttled_client_leaves_room_for_other_validators() {
     let mut net = start_strict(Network::validators(4).players(1));
     let keys = net.accounts(6, 500);
     net.node_mut(0).enable_offloading();
-    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), query: Query::Headers }));
     let signed: Vec<_> = (1..=65).map(|nonce| net.sign(&keys[0], nonce, pay(&net, 1))).collect();
     signed[..64].iter().for_each(|it| net.as_client(&Packet::Transaction(it.clone())));
     let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
@@ -230,7 +230,7 @@ fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransactio
     (2..4).for_each(|index| net.crash(index));
     net.flood(&keys[2..], 1);
     net.node_mut(0).enable_offloading();
-    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), query: Query::Headers }));
     let sign = |nonce| {
         let mut bytes = encode(&net.sign(&keys[0], nonce, pay(&net, 1)));
         *bytes.last_mut().unwrap() ^= u8::from(forges_fifth && nonce == 5);

@@ -159,11 +159,8 @@ fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
     let mut net = Network::private(|_, _| true);
     net.start_all(0..6);
     net.pay_players();
-    assert_eq!(net.rotate(4, &[5]), Err(CommandError::NoRotation(RotationError::NotAValidator)));
-    assert_eq!(
-        net.rotate(0, &[1]),
-        Err(CommandError::NoRotation(RotationError::LeavesOutValidator))
-    );
+    assert_eq!(net.rotate(4, &[5]), Err(CommandError::Rotation(RotationError::NotAValidator)));
+    assert_eq!(net.rotate(0, &[1]), Err(CommandError::Rotation(RotationError::LeavesOutValidator)));
     let id = net.rotate(0, &[5]).unwrap();
     net.run_for(SECOND);
     assert_eq!(net.versions(), [0; 6], "one alone changes nothing");
@@ -178,7 +175,7 @@ fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
     assert_eq!(net.versions(), [1, 1, 1, 1, 1, 0]);
     assert!(net.hosts[5].notices.contains(&Notice::LeftOut));
     let unknown = net.command(2, Command::Endorse { rotation: id });
-    assert_eq!(unknown, Err(CommandError::NoRotation(RotationError::Unknown)));
+    assert_eq!(unknown, Err(CommandError::Rotation(RotationError::Unknown)));
 
     // Members continue; the excluded node receives nothing.
     let height = net.node(5).status().height;
@@ -237,7 +234,7 @@ fn a_single_validator_rotates_the_key_immediately() {
     net.run_for(SECOND);
     assert_eq!((net.version(0), net.version(1)), (1, 1));
     let refusal = Network::validators(1).start().rotate(0, &[]);
-    assert_eq!(refusal, Err(CommandError::NoRotation(RotationError::NotPrivate)));
+    assert_eq!(refusal, Err(CommandError::Rotation(RotationError::NotPrivate)));
 }
 
 #[test]

@@ -138,7 +138,7 @@ fn invalid_and_unsolicited_pushes_are_faults_and_report_nothing() {
             Fault::BadBlock,
         ),
         (|push, same| push.entries = List::new(same).unwrap(), Fault::BadBlock),
-        (|push, _| push.trail.finalization.view.0 += 1, Fault::BadCertificate),
+        (|push, _| push.header_chain.finalization.view.0 += 1, Fault::BadCertificate),
     ];
     for (forge, fault) in forgeries {
         let mut net = Network::subscribed();
@@ -158,7 +158,7 @@ fn invalid_and_unsolicited_pushes_are_faults_and_report_nothing() {
             .unzip();
         let header_chain = node.sync.headers_above(node.header().height).unwrap();
         let (entries, receipts) = (List::new(entries).unwrap(), List::new(vec![]).unwrap());
-        let mut push = Push { id: 1, sequence: 1, trail: header_chain, entries, receipts };
+        let mut push = Push { id: 1, sequence: 1, header_chain, entries, receipts };
         forge(&mut push, same);
         // It overtakes the honest push of the transfer.
         node.send(link, Lane::Sync, true, PushMessage::Push(push.into()).encode());

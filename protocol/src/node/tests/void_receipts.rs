@@ -63,7 +63,7 @@ fn query(net: &mut Network, void: &Receipt) -> Result<Dice, QueryError> {
     let request = net.hosts[LIGHT].light.as_mut().unwrap().ask(net.now, QUERY).unwrap();
     net.perform_actions(LIGHT);
     let found = Found::Receipt(void.clone().into());
-    forgery(net, Packet::Light(Response { subject: QUERY, trail: None, found }).encode());
+    forgery(net, Packet::Light(Response { query: QUERY, header_chain: None, found }).encode());
     net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&request));
     let answer = net.hosts[LIGHT].answers.remove(&request).unwrap();
     net.crash(LIGHT);
@@ -87,7 +87,7 @@ fn push(net: &mut Network, void: &Receipt, keys: &[StateKey]) -> Vec<Dice> {
     let push = Push {
         id: 2,
         sequence: 0,
-        trail: node.sync.headers_above(node.header().height).unwrap(),
+        header_chain: node.sync.headers_above(node.header().height).unwrap(),
         entries: List::new(entries.collect()).unwrap(),
         receipts: List::new(vec![void.clone()]).unwrap(),
     };
@@ -110,7 +110,7 @@ fn dice_of(proven: &Proven) -> Option<Dice> {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn light_nodes_reject_the_void_receipt_of_a_redrawn_roll() {
     let (mut net, void) = with_void_receipt();
-    assert_eq!(query(&mut net, &void), Err(QueryError::Lack(Unavailable::Unsettled)));
+    assert_eq!(query(&mut net, &void), Err(QueryError::Unavailable(Unavailable::Unsettled)));
     let paid = redraw(&mut net, &void);
     assert_eq!(faults_seen_by(&net, LIGHT), []);
     assert_eq!(query(&mut net, &void), Ok(paid));

@@ -141,7 +141,7 @@ impl Host {
                     let earlier = self.submitted.insert(submission, answer);
                     assert_eq!(earlier, None, "{submission:?} is answered once");
                 }
-                LightOutput::Answer { question: request, answer } => {
+                LightOutput::Response { request, answer } => {
                     self.answers.insert(request, answer);
                 }
                 LightOutput::Keep(_) => {}

@@ -27,7 +27,7 @@ pub(super) fn light_answers(
     let keys = [accounts[0], StateKey::Account(PeerId(tip.hash().0))];
     for key in keys {
         let query = Query::Entry(key);
-        let answer = |found| Response { subject: query, trail: Some(header_chain.clone()), found };
+        let answer = |found| Response { query, header_chain: Some(header_chain.clone()), found };
         let judge = |answer: &Response, least| {
             let mut follower = follower.clone();
             (follower.verify(&query, least, answer.clone()), follower)
@@ -47,8 +47,10 @@ pub(super) fn light_answers(
         let truth = Verified::Proven(Proven::Entry(Box::new(*tip), entry));
         let is_valid = |answer: &Response| {
             let (verified, follower) = judge(answer, tip.height);
-            let votes =
-                answer.trail.iter().flat_map(|header_chain| header_chain.finalization.votes());
+            let votes = answer
+                .header_chain
+                .iter()
+                .flat_map(|header_chain| header_chain.finalization.votes());
             let quorum = crate::oracle::quorum(follower.validators().len());
             verified.as_ref() == Ok(&truth)
                 && knows_only(&follower, headers)
@@ -85,7 +87,7 @@ fn follower_of(genesis: &Genesis, state: &State) -> Result<Follower, (Check, Str
     let mut follower = Follower::new(genesis.clone());
     for key in (0..state.meta().epoch.0).map(|epoch| StateKey::End(Epoch(epoch))) {
         let (query, least) = (Query::Entry(key), follower.height());
-        let answer = Response { subject: query, trail: None, found: found(state, &key) };
+        let answer = Response { query, header_chain: None, found: found(state, &key) };
         let verified = follower.verify(&query, least, answer);
         verified.map_err(|error| {
             Check::Certificate.broken(format!("a light node rejects {key:?}: {error:?}"))

@@ -162,7 +162,7 @@ fn stranded_roll(drawn: &RunConfig, first_rules: u32, rng: &mut Rng) -> RunConfi
     }
     let roles = Roles::draw(&config, &root(config.seed));
     let node = plan::first_honest(&roles) as u16;
-    config.timeline = vec![(0, TimedFault::Crash { place: node, kept_permille: 0, lied: 0 })];
+    config.timeline = vec![(0, TimedFault::Crash { node, kept_permille: 0, lied: 0 })];
     config
 }
 

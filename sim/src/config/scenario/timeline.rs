@@ -258,14 +258,14 @@ impl Compiler {
                 ensure!(healed, "there is no partition at that time; \"restart\" starts nodes");
             }
             Event::Crash(nodes) => {
-                let crash = |node| TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
+                let crash = |node| TimedFault::Crash { node, kept_permille: 0, lied: 0 };
                 self.stop(at, until_us, nodes, crash)?;
             }
             Event::Wipe(nodes) => {
-                self.stop(at, until_us, nodes, |node| TimedFault::Wipe { place: node })?
+                self.stop(at, until_us, nodes, |node| TimedFault::Wipe { node })?
             }
             Event::DiskFull(nodes) => {
-                self.stop(at, until_us, nodes, |node| TimedFault::Full { place: node })?;
+                self.stop(at, until_us, nodes, |node| TimedFault::Full { node })?;
             }
             Event::Restart(Nodes::All) => {
                 let outages = std::mem::take(&mut self.outages);
@@ -280,7 +280,7 @@ impl Compiler {
                 }
             }
             Event::ClockJump { nodes, by_ms } => {
-                let jump = |node| Some((at, TimedFault::Jump { place: node, by_ms: *by_ms }));
+                let jump = |node| Some((at, TimedFault::Jump { node, by_ms: *by_ms }));
                 self.faults.extend(nodes.among(self.nodes)?.into_iter().map(jump));
             }
         }
@@ -315,7 +315,7 @@ impl Compiler {
                 Some(open) => open.until_us.zip(until_us).map(|(one, other)| one.max(other)),
                 None => until_us,
             };
-            let span = self.begin((at, fault(node)), until_us, TimedFault::Restart { place: node });
+            let span = self.begin((at, fault(node)), until_us, TimedFault::Restart { node });
             self.outages.insert(node, span);
         }
         Ok(())
@@ -381,14 +381,14 @@ mod tests {
         let text = "at 1s crash 0 for 500ms; at 2s wipe 1; at 2s disk full on 2; \
                     at 3s restart all; at 4s clock jump 2-3 by -1m";
         let expected = vec![
-            (1_000, Crash { place: 0, kept_permille: 0, lied: 0 }),
-            (1_500, Restart { place: 0 }),
-            (2_000, Wipe { place: 1 }),
-            (2_000, Full { place: 2 }),
-            (3_000, Restart { place: 1 }),
-            (3_000, Restart { place: 2 }),
-            (4_000, Jump { place: 2, by_ms: -60_000 }),
-            (4_000, Jump { place: 3, by_ms: -60_000 }),
+            (1_000, Crash { node: 0, kept_permille: 0, lied: 0 }),
+            (1_500, Restart { node: 0 }),
+            (2_000, Wipe { node: 1 }),
+            (2_000, Full { node: 2 }),
+            (3_000, Restart { node: 1 }),
+            (3_000, Restart { node: 2 }),
+            (4_000, Jump { node: 2, by_ms: -60_000 }),
+            (4_000, Jump { node: 3, by_ms: -60_000 }),
         ];
         assert_eq!(compile(text), Ok(expected));
     }
@@ -404,7 +404,7 @@ mod tests {
             ("at 1s crash 1 for 1s; at 2s crash 1 for 1s", &[2_000, 3_000]),
         ] {
             let faults = compile(text).unwrap();
-            let restarts = faults.iter().filter(|(_, fault)| *fault == Restart { place: 1 });
+            let restarts = faults.iter().filter(|(_, fault)| *fault == Restart { node: 1 });
             assert_eq!(restarts.map(|(at, _)| *at).collect::<Vec<_>>(), expected, "{text}");
         }
     }

@@ -262,7 +262,7 @@ mod tests {
             (report.tally.height, report.traffic.bytes) = (5, ms * 20);
         }
         let message = String::new();
-        reports[4].violation = Some(Violation { at: 0, check: Check::Dice, place: None, message });
+        reports[4].violation = Some(Violation { at: 0, check: Check::Dice, node: None, message });
         let sweep = Sweep { parameter: Parameter::Loss, points: vec![Point::new(0.5, &reports)] };
         let csv = String::from_utf8(sweep.csv().unwrap()).unwrap();
         assert_eq!(csv.lines().nth(1), Some("0.5,5,1,4,30,10,90,,,,30,10,90,600,200,1800"));

@@ -59,7 +59,7 @@ impl Net {
         if field.type_name != "Found" {
             return None;
         }
-        let Content::Packet(Packet::Light(Response { subject: Query::Entry(key), .. })) =
+        let Content::Packet(Packet::Light(Response { query: Query::Entry(key), .. })) =
             message.decode::<Message>()?.content
         else {
             return None;

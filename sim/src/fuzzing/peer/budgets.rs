@@ -197,7 +197,7 @@ fn author_of(packet: &Packet) -> Option<(Budget, u64)> {
         consensus::Message::Proposal(proposal) => {
             Some((Budget::Proposals, encode(&(epoch, proposal.vote.view()))))
         }
-        consensus::Message::Inquiry(_) => {
+        consensus::Message::ViewRequest(_) => {
             Some((Budget::Inquiries, encode(&(epoch, message.author()))))
         }
         _ => None,

@@ -19,7 +19,8 @@ use crate::checks::Check;
 const UNSEALED: [&str; 7] =
     ["Sealed", "Relayed", "Letter", "Rotation", "AskRotation", "Ends", "AskEnds"];
 /// The replies to requests that are signed, or that only members may make.
-const REPLIES: [&str; 7] = ["Answer", "Genesis", "Headers", "Entry", "Receipt", "Snapshot", "Part"];
+const REPLIES: [&str; 7] =
+    ["ViewResponse", "Genesis", "Headers", "Entry", "Receipt", "Snapshot", "Part"];
 
 impl Net {
     pub(super) fn forger(&self) -> Forger<'_> {
@@ -162,8 +163,8 @@ pub(super) fn needs_seal(message: &Message) -> bool {
 
 /// A peer chooses the reason for a refusal, and a light node may show it to its user.
 fn check_reason(message: &Message) {
-    if let Content::Packet(Packet::Reaction { reaction, .. }) = &message.content
-        && let SubmitStatus::Refused(reason) = reaction
+    if let Content::Packet(Packet::Reaction { status, .. }) = &message.content
+        && let SubmitStatus::Refused(reason) = status
         && let Some(reason) = reason.read()
     {
         assert_printable(&reason.to_string());

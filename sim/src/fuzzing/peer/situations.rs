@@ -287,7 +287,7 @@ fn failed_view(stage: &mut Stage) {
     stage.play(HOST, &[OpenTable, Sit]);
     stage.scene(
         "a validator is down",
-        "Proposal Notarize Finalize Nullify FinalizeWithShare Holdings",
+        "Proposal Notarize Finalize Nullify FinalizeWithShare VoteSummary",
     );
     // The neighbour's proposals then skip a view.
     let previous = stage.net.hosts[3].node().and_then(|node| {
@@ -301,7 +301,7 @@ fn failed_view(stage: &mut Stage) {
     stage.play(one, &[Pay, Pay, Pay]);
     stage.scene(
         "there is no quorum",
-        "Nullify Holdings Status Nullification Notarization AskCertificate",
+        "Nullify VoteSummary Status Nullification Notarization AskCertificate",
     );
     stage.net.isolate(other);
     stage.net.play(one, Pay, HOST);
@@ -487,7 +487,7 @@ fn restored_pair(stage: &mut Stage) {
     stage.may_stall = true;
     stage.scene(
         "the neighbour is their only peer",
-        "Status Decided Testimony Inquiry Answer Nullify",
+        "Status Decided BroadcastViewResponse ViewRequest ViewResponse Nullify",
     );
     for journal_state in [JournalState::Known, JournalState::Accepted] {
         for node in [0, 1] {
@@ -504,7 +504,7 @@ fn lost_journal(stage: &mut Stage) {
     stage.found(4);
     stage.play(HOST, &[Pay]);
     for (scene, node) in [("it asks for the view", 2), ("the neighbour asks for the view", 3)] {
-        stage.scene(scene, "Inquiry Testimony Answer Notarization");
+        stage.scene(scene, "ViewRequest BroadcastViewResponse ViewResponse Notarization");
         stage.may_stall = node != 3;
         let host = stage.net.host(node);
         (host.durable, host.journal_state) = (0, JournalState::Lost);
@@ -536,7 +536,7 @@ fn load(stage: &mut Stage) {
 
 fn gathering(stage: &mut Stage) {
     stage.found(4);
-    stage.scene("a roll", "Gathered Notarize Finalize FinalizeWithShare Share");
+    stage.scene("a roll", "Aggregate Notarize Finalize FinalizeWithShare Share");
     stage.play(HOST, &[OpenTable, Sit]);
     stage.roll();
     stage.scene("a failed view", "Nullify Nullification");

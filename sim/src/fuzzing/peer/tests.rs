@@ -72,7 +72,7 @@ fn a_changed_message_is_accepted_only_if_it_is_signed_again() {
         (0, "Chat", "number"),
         (0, "Letter", "number"),
         (3, "Proposal", "Notarize.time"),
-        (14, "Answer", "view"),
+        (14, "ViewResponse", "view"),
     ] {
         let (start, moment) = start(situation, kind);
         let fault = |signing| -> Option<Fault> {
@@ -247,7 +247,7 @@ fn the_sweep_has_deep_forgeries_that_are_valid_and_boundaries_of_the_state() {
     let entries = steps_of(1, "Entry", Verb::SendBoundary);
     assert!(entries.contains(" → Absent("), "{entries}");
     let receipts = steps_of(24, "Receipt", Verb::SendOtherAnswer);
-    assert!(receipts.contains("kept from the held answer: subject"), "{receipts}");
+    assert!(receipts.contains("kept from the held answer: query"), "{receipts}");
     let votes = steps_of(5, "Decided", Verb::Edit);
     assert!(votes.contains("votes.voter: 2 → 3"), "{votes}");
 }
@@ -256,7 +256,7 @@ fn the_sweep_has_deep_forgeries_that_are_valid_and_boundaries_of_the_state() {
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_sweep_finds_injected_flaws_and_a_failure_shrinks_to_its_steps() {
     for (flaws, situation, kind, rule) in [
-        (Flaws::default().and(Flaw::GatheredUnchecked), 16, "Gathered", "at validator"),
+        (Flaws::default().and(Flaw::AggregateUnchecked), 16, "Aggregate", "at validator"),
         (Flaws::default().and(Flaw::RefusalBelieved), 1, "Taken", "client at light"),
         (Flaws::default().and(Flaw::AcceptanceBelieved), 1, "Refused", "liveness at light"),
     ] {

@@ -156,8 +156,8 @@ impl Net {
         let is_sealed = has_key && message.sealed.is_some() && message.gossip.is_none();
         match message.content {
             // A false proof of inclusion still claims that the peer has the transaction.
-            Content::Packet(Packet::Reaction { id, reaction: SubmitStatus::Final { .. } }) => {
-                Some(Packet::Reaction { id, reaction: SubmitStatus::Taken })
+            Content::Packet(Packet::Reaction { id, status: SubmitStatus::Final { .. } }) => {
+                Some(Packet::Reaction { id, status: SubmitStatus::Taken })
             }
             // A seal proves that its sender is a member, whatever it contains.
             _ if is_sealed => Some(Packet::Hello),

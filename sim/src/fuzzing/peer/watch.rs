@@ -99,7 +99,7 @@ impl Net {
         if let Some(violation) = self.watch().checks.violation() {
             self.fail(
                 violation.check,
-                violation.place.map_or(node, usize::from),
+                violation.node.map_or(node, usize::from),
                 &violation.message,
             );
         }
@@ -298,8 +298,8 @@ impl Net {
         let host = self.host(node);
         match event {
             LightEvent::Output(LightOutput::Keep(bytes)) => host.saved_headers = Some(bytes),
-            LightEvent::Output(LightOutput::Answer { question, answer }) => {
-                let query = host.user.queries.remove(&question).expect("a query has one answer");
+            LightEvent::Output(LightOutput::Response { request, answer }) => {
+                let query = host.user.queries.remove(&request).expect("a query has one answer");
                 host.user.failures += usize::from(answer.is_err());
                 answer.iter().for_each(|proven| self.check_proven(node, query, proven));
             }

@@ -34,7 +34,7 @@ const LONGEST_OFFER_INTERVAL_MS: u64 = 16_000;
 
 /// The packet by which a peer identifies itself as a light node.
 pub(super) const LIGHT_GREETING: Packet =
-    Packet::AskLight(Request { above: Height(0), subject: Query::Headers });
+    Packet::AskLight(Request { above: Height(0), query: Query::Headers });
 
 struct Test {
     rig: Rig<Node>,
@@ -129,7 +129,7 @@ impl Test {
             "an overdraft gives {overdraft:?}"
         );
         let forgery = self.submit(Command::Submit(forged(&self.payment(2, 1))))?;
-        same("a forged command", forgery, Err(CommandError::NotAuthentic))?;
+        same("a forged command", forgery, Err(CommandError::Authentication))?;
         let signed = self.payment(2, 1);
         self.submit(Command::Submit(signed.clone()))??;
         ensure!(self.was_relayed(&signed), "a local transaction is not broadcast");
@@ -364,8 +364,7 @@ impl Test {
 }
 
 pub(super) fn statuses(packets: Vec<Packet>) -> Vec<SubmitStatus> {
-    let status =
-        |it| if let Packet::Reaction { reaction: status, .. } = it { Some(status) } else { None };
+    let status = |it| if let Packet::Reaction { status, .. } = it { Some(status) } else { None };
     packets.into_iter().filter_map(status).collect()
 }
 

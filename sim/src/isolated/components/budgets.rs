@@ -301,9 +301,8 @@ fn light_node(script: &mut Script, rng: &mut Rng) -> Result<()> {
             let header_chain = HeaderChain { headers: List::new(vec![header])?, finalization };
             let entries = List::new(Vec::new())?;
             let receipts = List::new(Vec::new())?;
-            let push = PushMessage::Push(
-                Push { id, sequence, trail: header_chain, entries, receipts }.into(),
-            );
+            let push =
+                PushMessage::Push(Push { id, sequence, header_chain, entries, receipts }.into());
             rig.send(link, &Wire::Payload(push.encode()))?;
             let is_handled = rig.machine.follower().height() == header.height;
             same(&format!("push {sequence} is handled"), is_handled, sequence < allowed)?;

@@ -245,7 +245,7 @@ impl Test {
             (
                 "trail",
                 Receipt {
-                    trail: List::new(vec![of().header])?,
+                    header_chain: List::new(vec![of().header])?,
                     finalization: of().finalization,
                     ..it()
                 },
@@ -268,7 +268,7 @@ impl Test {
         {
             let query = Query::Receipt { table: TABLE, round, player: whose };
             let answer =
-                Response { subject: query, trail: None, found: Found::Receipt(receipt.into()) };
+                Response { query, header_chain: None, found: Found::Receipt(receipt.into()) };
             let is_accepted = follower.verify(&query, Height(0), answer).is_ok();
             same(&format!("a light node accepts a receipt for {query:?}"), is_accepted, expected)?;
         }

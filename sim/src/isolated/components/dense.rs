@@ -101,7 +101,7 @@ impl Test {
         told.sort_unstable();
         same("the peers of all turns", &told, &lazy)?;
         self.relay(0)?;
-        self.rig.input(Input::Past { series: 0, below: 1 })?;
+        self.rig.input(Input::Obsolete { series: 0, below: 1 })?;
         same("announcements of an obsolete message", self.announced()?, vec![])?;
         self.relay(PLAYER)?;
         same("announcements of the player's message", self.announced()?, lazy)

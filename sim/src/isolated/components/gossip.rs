@@ -196,10 +196,10 @@ impl Test {
         let recent = (0..100).map(|_| self.broadcast()).collect::<Result<Vec<_>>>()?;
         ensure!(!self.is_served(link, &old)?, "the cache exceeds its size");
         let Serial { series, number } = SERIAL;
-        self.rig.input(Input::Past { series, below: number })?;
-        self.rig.input(Input::Past { series: series + 1, below: number + 1 })?;
+        self.rig.input(Input::Obsolete { series, below: number })?;
+        self.rig.input(Input::Obsolete { series: series + 1, below: number + 1 })?;
         ensure!(self.is_served(link, &recent[80])?, "a recent message is not served");
-        self.rig.input(Input::Past { series, below: number + 1 })?;
+        self.rig.input(Input::Obsolete { series, below: number + 1 })?;
         ensure!(!self.is_served(link, &recent[99])?, "an obsolete message is served");
         self.told(&old)?;
         self.rig.input(Input::Remind { lane: Lane::Votes, author: None, message: old.clone() })?;

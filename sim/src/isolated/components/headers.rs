@@ -122,8 +122,7 @@ impl Test {
         let mut early = self.new.clone();
         _ = early.expect_milestone(milestone);
         let header_chain = Some(self.header_chain(&self.headers, QUORUM)?);
-        let answer =
-            Response { subject: Query::Headers, trail: header_chain, found: Found::Headers };
+        let answer = Response { query: Query::Headers, header_chain, found: Found::Headers };
         let verified = early.verify(&Query::Headers, Height(0), answer);
         ensure!(matches!(verified, Ok(Verified::Nothing(_))), "headers before a milestone count");
 
@@ -200,7 +199,7 @@ impl Test {
         let (_, proof) = self.leader.chain.state().prove(&StateKey::Meta).context("no state")?;
         let query = Query::Entry(StateKey::End(Epoch(0)));
         let found = Found::Entry(Box::new(StateEntry::End(Box::new(end))), proof);
-        let answer = Response { subject: query, trail: None, found };
+        let answer = Response { query, header_chain: None, found };
         Ok(verdict(follower.verify(&query, Height(0), answer)))
     }
 }

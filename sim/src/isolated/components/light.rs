@@ -182,7 +182,8 @@ impl Test {
         self.rig.call(|node, now| node.ask(now, Query::Entry(StateKey::Meta)))??;
         self.wait_ms(6_000)?;
         self.silent = None;
-        let is_proved = |it: &LightOutput| matches!(it, LightOutput::Answer { answer: Ok(_), .. });
+        let is_proved =
+            |it: &LightOutput| matches!(it, LightOutput::Response { answer: Ok(_), .. });
         ensure!(self.rig.reports.iter().any(is_proved), "a query does not go to the other one");
         Ok(())
     }
@@ -227,7 +228,7 @@ impl Test {
     }
 
     fn react(&mut self, from: usize, to: &SignedTransaction, status: SubmitStatus) -> Result<()> {
-        self.rig.unicast(self.links[from], &Packet::Reaction { id: to.id(), reaction: status })
+        self.rig.unicast(self.links[from], &Packet::Reaction { id: to.id(), status })
     }
 
     fn wait_ms(&mut self, millis: u64) -> Result<()> {
@@ -251,7 +252,7 @@ impl Test {
         Ok(())
     }
 
-    fn answer(&mut self, link: LinkId, Request { above, subject: query }: Request) -> Result<()> {
+    fn answer(&mut self, link: LinkId, Request { above, query }: Request) -> Result<()> {
         let found = match query {
             _ if self.silent == Some(link) || self.rig.closed(link).is_some() => return Ok(()),
             Query::Headers => Some(Found::Headers),
@@ -263,8 +264,7 @@ impl Test {
         };
         let (header_chain, found) =
             (self.recent.above(above), found.unwrap_or(Found::Nothing(Unavailable::Unknown)));
-        self.rig
-            .unicast(link, &Packet::Light(Response { subject: query, trail: header_chain, found }))
+        self.rig.unicast(link, &Packet::Light(Response { query, header_chain, found }))
     }
 
     fn told(&mut self) -> Vec<Told> {

@@ -99,7 +99,7 @@ fn queues(rng: &mut Rng) -> Result<()> {
         same("messages through a full lane", marks(&mut rig, link), vec![0, 5, 6, 7, 8])?;
     }
     stall(&mut rig, 0..5)?;
-    rig.input(Input::Past { series: 0, below: 4 })?;
+    rig.input(Input::Obsolete { series: 0, below: 4 })?;
     rig.send(link, &Wire::Announce(vec![message_id(&body(3))]))?;
     rig.resume(link)?;
     same("messages that are still needed", marks(&mut rig, link), vec![0, 1, 4])?;

@@ -87,7 +87,7 @@ pub(super) fn lists(rng: &mut Rng) -> Result<()> {
     same(
         "a rotation with undecided accounts",
         refused,
-        Err(CommandError::NoRotation(RotationError::Unsound)),
+        Err(CommandError::Rotation(RotationError::Unsound)),
     )
 }
 

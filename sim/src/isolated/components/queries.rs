@@ -55,13 +55,13 @@ impl Test {
     fn missing_end(&mut self, rng: &mut Rng) -> Result<()> {
         let link = self.rig.join(rng)?;
         self.ask()??;
-        for expected in [vec![], vec![Err(QueryError::Lack(Unavailable::Behind))]] {
+        for expected in [vec![], vec![Err(QueryError::Unavailable(Unavailable::Behind))]] {
             for packet in self.rig.packets(link) {
-                let Packet::AskLight(Request { subject: query, .. }) = packet else { continue };
+                let Packet::AskLight(Request { query, .. }) = packet else { continue };
                 let answer = if matches!(query, Query::Entry(StateKey::End(_))) {
                     Packet::Light(Response {
-                        subject: query,
-                        trail: None,
+                        query,
+                        header_chain: None,
                         found: Found::Nothing(Unavailable::Unknown),
                     })
                 } else {
@@ -81,7 +81,7 @@ impl Test {
         for _ in 0..12 {
             for packet in self.rig.packets(link) {
                 let Packet::AskLight(request) = packet else { continue };
-                let answer = self.answer(request.subject, self.header(), self.script.state())?;
+                let answer = self.answer(request.query, self.header(), self.script.state())?;
                 self.rig.unicast(link, &answer)?;
             }
             self.rig.wait_ms(250)?;
@@ -168,7 +168,7 @@ impl Test {
     fn asked(&mut self) -> Result<LinkId> {
         let query = Query::Entry(self.key);
         let is_query =
-            |it: &Packet| matches!(it, Packet::AskLight(request) if request.subject == query);
+            |it: &Packet| matches!(it, Packet::AskLight(request) if request.query == query);
         let mut links = self.links.clone();
         links.retain(|link| self.rig.packets(*link).iter().any(is_query));
         same("neighbours that are asked", links.len(), 1).map(|()| links[0])
@@ -190,16 +190,16 @@ impl Test {
         };
         let finalization = finalization(&header, &self.script.signers);
         let header_chain = Some(HeaderChain { headers: List::new(vec![header])?, finalization });
-        Ok(Packet::Light(Response { subject: query, trail: header_chain, found }))
+        Ok(Packet::Light(Response { query, header_chain, found }))
     }
 
     /// Takes the results of queries: the height of each proof.
     fn results(&mut self) -> Vec<Result<Height, QueryError>> {
         let result = |it| match it {
-            LightOutput::Answer { answer: Ok(Proven::Entry(header, _)), .. } => {
+            LightOutput::Response { answer: Ok(Proven::Entry(header, _)), .. } => {
                 Some(Ok(header.height))
             }
-            LightOutput::Answer { answer: Err(why), .. } => Some(Err(why)),
+            LightOutput::Response { answer: Err(why), .. } => Some(Err(why)),
             _ => None,
         };
         self.rig.reports.drain(..).filter_map(result).collect()

@@ -38,7 +38,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     script.sync(&mut rig, rng)?;
     routing(&script, &mut rig, rng).context("routing")?;
     let receipt = Query::Receipt { table: TableId(1), round: Round(1), player: None };
-    let receipt = Packet::AskLight(light::Request { above: Height(0), subject: receipt });
+    let receipt = Packet::AskLight(light::Request { above: Height(0), query: receipt });
     let link = rig.join(rng)?;
     (0..=WORK / 500).try_for_each(|_| rig.unicast(link, &Packet::AskGenesis))?;
     rig.blames(link, Fault::Flooding, "too many requests for the genesis")?;
@@ -56,8 +56,8 @@ fn routing(script: &Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()> {
     let found = Found::Nothing(Unavailable::Behind);
     let unsolicited = [
         Packet::Genesis(Bytes::new()),
-        Packet::Light(Response { subject: Query::Headers, trail: None, found }),
-        Packet::Reaction { id: Hash::default(), reaction: SubmitStatus::Taken },
+        Packet::Light(Response { query: Query::Headers, header_chain: None, found }),
+        Packet::Reaction { id: Hash::default(), status: SubmitStatus::Taken },
     ];
     for packet in &unsolicited {
         let link = rig.join(rng)?;
@@ -110,11 +110,14 @@ fn proofs(script: &mut Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()>
         let above = follower.height();
         for peer in [script.members[2].peer(), Identity::new(rng).peer()] {
             let query = Query::Entry(StateKey::Account(peer));
-            let response = rig
-                .request(link, &Packet::AskLight(light::Request { above, subject: query }))?
-                .pop();
+            let response =
+                rig.request(link, &Packet::AskLight(light::Request { above, query }))?.pop();
             let Some(Packet::Light(answer)) = response else { bail!("a query is not answered") };
-            same("headers", answer.trail.as_ref().map(|it| it.headers.len()), Some(headers))?;
+            same(
+                "headers",
+                answer.header_chain.as_ref().map(|it| it.headers.len()),
+                Some(headers),
+            )?;
             let Ok(Verified::Proven(Proven::Entry(header, entry))) =
                 follower.verify(&query, above, answer)
             else {

@@ -101,7 +101,7 @@ impl Test {
         self.light = self.rig.join(rng)?;
         self.rig.unicast(self.light, &LIGHT_GREETING)?;
         let query = Query::Receipt { table: TableId(1), round: Round(1), player: None };
-        let request = Packet::AskLight(Request { above: Height(0), subject: query });
+        let request = Packet::AskLight(Request { above: Height(0), query });
         (0..RECEIPTS).try_for_each(|_| self.rig.unicast(self.light, &request))?;
 
         same("a pending transaction", self.offer(0, 1)?, vec![])?;

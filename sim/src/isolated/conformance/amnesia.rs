@@ -108,7 +108,7 @@ pub(super) fn operator(rng: &mut Rng) -> Outcome {
     it.reboot(JournalState::Lost)?;
     let nonce = nonce(&it.wait(LONGEST_VIEW)?)?;
     let response = view_response(&it, it.peers.own, nonce, it.peers.voters[0], it.node.view());
-    let mut outputs = it.receive(Message::Answer(response))?;
+    let mut outputs = it.receive(Message::ViewResponse(response))?;
     outputs.add(it.wait(LONGEST_VIEW)?);
     require(!outputs.cast().is_empty(), "it forgets the operator's decision")
 }
@@ -172,7 +172,8 @@ fn respond(it: &mut Harness, nonce: Hash, rng: &mut Rng) -> Outcome<View> {
     let view = View(current.0 - 1 + rng.below(4));
     views.push(view);
     let mut deliver = |it: &mut Harness, view_response| {
-        let wrap = if rng.below(2) == 0 { Message::Answer } else { Message::Testimony };
+        let wrap =
+            if rng.below(2) == 0 { Message::ViewResponse } else { Message::BroadcastViewResponse };
         it.receive(wrap(view_response))
     };
     for response in responses {
@@ -222,20 +223,21 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
     let (requester, voter, nonce) = (it.peers.voters[1], it.peers.voters[0], Hash([1; 32]));
     let view_request =
         |signature: Signature| -> ViewRequest { convert(&(requester, nonce, signature)) };
-    let outputs = it.receive(Message::Inquiry(view_request(Signature([0; 64]))))?;
+    let outputs = it.receive(Message::ViewRequest(view_request(Signature([0; 64]))))?;
     require(outputs.sent().next().is_none() && !outputs.relays(), "it accepts a forged inquiry")?;
-    let view_request = Message::Inquiry(view_request(sign(
+    let view_request = Message::ViewRequest(view_request(sign(
         it,
         requester,
         &Payload::ViewRequest(requester, nonce),
     )));
     let answers = |outputs: &Outputs| -> Vec<_> {
-        let sent = outputs.sent().filter(|(_, message)| matches!(message, Message::Answer(_)));
+        let sent =
+            outputs.sent().filter(|(_, message)| matches!(message, Message::ViewResponse(_)));
         sent.map(|(link, message)| (link, message.clone())).collect()
     };
     let answer = |it: &Harness, voter| {
         let view_response = view_response(it, requester, nonce, voter, it.node.view());
-        (link_to(requester), Message::Answer(view_response))
+        (link_to(requester), Message::ViewResponse(view_response))
     };
     let (own, other) = (answer(it, it.peers.own), answer(it, voter));
     for _ in 0..2 {
@@ -257,7 +259,7 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
 /// Returns the nonce of the newest view request.
 pub(super) fn nonce(outputs: &Outputs) -> Outcome<Hash> {
     let view_request = outputs.0.iter().rev().find_map(|output| match output {
-        Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),
+        Output::Broadcast { message: Message::ViewRequest(view_request), .. } => Some(view_request),
         _ => None,
     });
     let (_, nonce, _): (ValidatorIndex, Hash, Signature) = convert(

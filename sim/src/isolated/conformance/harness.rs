@@ -327,7 +327,7 @@ impl Harness {
         for voter in self.peers.voters.clone() {
             let (key, view) = (self.peers.key(voter), self.node.view());
             let response = response_to(&request, voter, key, &self.peers.context, view);
-            let message = Message::Answer(response);
+            let message = Message::ViewResponse(response);
             self.node.handle(self.now, Input::Received { link: self.links[0], message });
         }
     }
@@ -370,7 +370,7 @@ impl Harness {
             Output::Load(height) => {
                 Input::Loaded { height: *height, decided: self.load(*height).cloned() }
             }
-            Output::Broadcast { message: Message::Inquiry(request), .. } => {
+            Output::Broadcast { message: Message::ViewRequest(request), .. } => {
                 self.view_request = Some(*request);
                 self.vouch();
                 return Ok(());

@@ -113,7 +113,7 @@ fn consent_after(journal_state: JournalState, rng: &mut Rng) -> Outcome {
 fn recover(it: &mut Harness, nonce: Hash) -> Outcome {
     for voter in it.peers.voters.clone() {
         let response = view_response(it, it.peers.own, nonce, voter, it.node.view());
-        it.receive(Message::Answer(response))?;
+        it.receive(Message::ViewResponse(response))?;
     }
     it.grow(3)?;
     expect("its reason to abstain after a recovery", it.node.abstains(), None)
@@ -190,12 +190,12 @@ pub(super) fn restarted(rng: &mut Rng) -> Outcome {
     }
     let (own, nonce, view) = (it.peers.own, nonce(&outputs)?, it.node.view());
     for voter in &voters[..it.peers.faults()] {
-        it.receive(Message::Answer(view_response(&it, own, nonce, *voter, view)))?;
+        it.receive(Message::ViewResponse(view_response(&it, own, nonce, *voter, view)))?;
     }
     let block = it.next_block()?;
     expect("its votes after f responses", it.propose(&block)?.cast(), Vec::new())?;
     let last = view_response(&it, own, nonce, voters[it.peers.faults()], view);
-    let outputs = it.receive(Message::Answer(last))?;
+    let outputs = it.receive(Message::ViewResponse(last))?;
     require(outputs.notarizes(), "it does not vote at once after f + 1 responses")
 }
 
@@ -259,12 +259,13 @@ fn vouch(it: &mut Harness, nonce: Hash) -> Outcome {
     for response in responses {
         expect(
             "its votes after f responses",
-            it.receive(Message::Answer(response))?.cast(),
+            it.receive(Message::ViewResponse(response))?.cast(),
             vec![],
         )?;
     }
     waits(it, "after f responses")?;
-    let mut outputs = it.receive(Message::Answer(view_response(it, own, nonce, rest[0], view)))?;
+    let mut outputs =
+        it.receive(Message::ViewResponse(view_response(it, own, nonce, rest[0], view)))?;
     outputs.add(it.wait(LONGEST_VIEW)?);
     stays(&outputs, "f + 1 validators that vouch for it")?;
     require(!outputs.cast().is_empty(), "it does not vote after f + 1 responses")?;
@@ -457,7 +458,7 @@ fn near_misses(it: &Harness, voter: ValidatorIndex, target: View) -> Vec<(&'stat
     let signed = |signer, context| {
         let finalized = it.node.finalized().view;
         let key = it.peers.key(signer);
-        Message::Testimony(ViewResponse::offer(voter, key, &context, finalized, target))
+        Message::BroadcastViewResponse(ViewResponse::offer(voter, key, &context, finalized, target))
     };
     let response = view_response(it, it.peers.own, Hash([0; 32]), voter, target);
     vec![
@@ -466,7 +467,7 @@ fn near_misses(it: &Harness, voter: ValidatorIndex, target: View) -> Vec<(&'stat
         ("an offer with another's signature", signed(it.peers.own, context)),
         ("an offer of another epoch", signed(voter, Context { epoch: Epoch(9), ..context })),
         ("an offer beyond every clock", offer(it, voter, View(1 << 53))),
-        ("a response with a high view", Message::Testimony(response)),
+        ("a response with a high view", Message::BroadcastViewResponse(response)),
     ]
 }
 
@@ -490,7 +491,13 @@ fn offer(it: &Harness, voter: ValidatorIndex, target: View) -> Message {
 
 fn offer_at(it: &Harness, voter: ValidatorIndex, finalized: View, target: View) -> Message {
     let key = it.peers.key(voter);
-    Message::Testimony(ViewResponse::offer(voter, key, &it.peers.context, finalized, target))
+    Message::BroadcastViewResponse(ViewResponse::offer(
+        voter,
+        key,
+        &it.peers.context,
+        finalized,
+        target,
+    ))
 }
 
 fn jump_vote(it: &Harness, voter: ValidatorIndex, view: View) -> Message {
@@ -506,8 +513,10 @@ fn stays(outputs: &Outputs, cause: &str) -> Outcome {
 /// Returns the target of the last signed offer.
 fn offered(outputs: &Outputs) -> Option<View> {
     outputs.0.iter().rev().find_map(|output| match output {
-        Output::Broadcast { message: Message::Testimony(it), .. }
-        | Output::Send { message: Message::Testimony(it), .. } => Some(it.as_offer()?.1),
+        Output::Broadcast { message: Message::BroadcastViewResponse(it), .. }
+        | Output::Send { message: Message::BroadcastViewResponse(it), .. } => {
+            Some(it.as_offer()?.1)
+        }
         _ => None,
     })
 }

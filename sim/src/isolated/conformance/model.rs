@@ -161,7 +161,7 @@ impl Model {
     pub(super) fn input(&mut self, it: &Harness, input: &Input) {
         match input {
             Input::Received { message, .. } => self.message(it, message),
-            Input::Proposed { headline: compact_proposal, .. } => {
+            Input::Proposed { compact_proposal, .. } => {
                 self.justification(it, &compact_proposal.justification);
                 self.vote(it, compact_proposal.vote);
             }
@@ -208,7 +208,7 @@ impl Model {
                 highest.iter().for_each(|highest| self.notarization(it, highest));
                 self.nullification(it, nullification);
             }
-            Message::Gathered(aggregate) => match &aggregate.quorum {
+            Message::Aggregate(aggregate) => match &aggregate.quorum {
                 Quorum::Notarization(notarization) => self.notarization(it, notarization),
                 Quorum::Finalization(finalization) => {
                     finalization.votes().for_each(|vote| _ = self.store(vote));

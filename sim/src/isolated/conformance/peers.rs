@@ -161,7 +161,7 @@ impl Peers {
 
     pub(super) fn finalized(&mut self, block: Parent) -> Message {
         let quorum = Quorum::Finalization(self.finalization(block));
-        Message::Gathered(Aggregate { by: self.voters[0], quorum })
+        Message::Aggregate(Aggregate { by: self.voters[0], quorum })
     }
 
     /// Returns the certificates that rule S4 demands.

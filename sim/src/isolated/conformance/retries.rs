@@ -75,7 +75,7 @@ fn final_blocks(it: &mut Harness) -> Outcome {
 fn inquiries(it: &mut Harness) -> Outcome {
     it.reboot(JournalState::Lost)?;
     let is_inquiry =
-        |it: &Output| matches!(it, Output::Broadcast { message: Message::Inquiry(_), .. });
+        |it: &Output| matches!(it, Output::Broadcast { message: Message::ViewRequest(_), .. });
     intervals(it, "a repeated view request", &[250, 250, 500, 1_000, 2_000, 4_000, 4_000], |it| {
         it.0.iter().any(is_inquiry)
     })

@@ -102,7 +102,7 @@ pub(super) fn votes(rng: &mut Rng) -> Outcome {
     held.dedup();
     let (known, lacking): (Vec<Vote>, Vec<Vote>) = held.iter().partition(|_| rng.below(2) == 0);
     let vote_summary = VoteSummary { view, voters: [bitmap(&known), bitmap(&[]), bitmap(&[])] };
-    let outputs = it.receive(Message::Holdings(list(vec![vote_summary])))?;
+    let outputs = it.receive(Message::VoteSummary(list(vec![vote_summary])))?;
     let sent = outputs.sent().filter_map(|(_, message)| match message {
         Message::Vote(vote) => Some(vote.voter),
         _ => None,
@@ -112,7 +112,7 @@ pub(super) fn votes(rng: &mut Rng) -> Outcome {
     let is_own = |it: &VoteSummary| it.view == view && it.voters[0] == bitmap(&held);
     let outputs = it.wait(5 * SECOND * it.links.len() as u32)?;
     let asked = outputs.sent().filter_map(|(link, message)| match message {
-        Message::Holdings(vote_summary) if vote_summary.iter().any(is_own) => Some(link),
+        Message::VoteSummary(vote_summary) if vote_summary.iter().any(is_own) => Some(link),
         _ => None,
     });
     expect("the links that get its bitmap", asked.collect(), BTreeSet::from_iter(it.links))
@@ -180,7 +180,7 @@ pub(super) fn gathering(rng: &mut Rng) -> Outcome {
             sent.map(|it| if let Output::Hand { link, .. } = it { Some(*link) } else { None });
         expect("the gatherers of its two votes", links.collect(), expected.to_vec())?;
         let aggregate = outputs.0.iter().filter_map(|output| match output {
-            Output::Broadcast { message: Message::Gathered(it), .. } => {
+            Output::Broadcast { message: Message::Aggregate(it), .. } => {
                 Some(1 + u64::from(matches!(it.quorum, Quorum::Finalization(_))))
             }
             _ => None,

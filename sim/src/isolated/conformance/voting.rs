@@ -200,8 +200,7 @@ impl Walk<'_> {
             1 => {
                 let Block { header, justification, .. } = block;
                 let compact_proposal = CompactProposal { header, justification, vote };
-                self.give(Input::Proposed { link: self.it.links[0], headline: compact_proposal })
-                    .map(drop)
+                self.give(Input::Proposed { link: self.it.links[0], compact_proposal }).map(drop)
             }
             _ => self.receive(Message::Proposal(Proposal { block, vote })).map(drop),
         }
@@ -217,7 +216,7 @@ impl Walk<'_> {
             1 => {
                 let quorum = Quorum::Notarization(self.it.peers.notarization(block));
                 let by = self.it.peers.voters[0];
-                let outputs = self.receive(Message::Gathered(Aggregate { by, quorum }))?;
+                let outputs = self.receive(Message::Aggregate(Aggregate { by, quorum }))?;
                 require(outputs.relays(), "it does not relay a gathered certificate")?;
             }
             _ => self.votes(|walk, voter| walk.it.peers.notarize(voter, block))?,
@@ -420,7 +419,7 @@ impl Walk<'_> {
             _ => peers.sign(voter, Statement::Nullify { view, highest: view }),
         });
         let votes = if kind < 4 { weaken(votes, self.rng) } else { votes };
-        let aggregate = |quorum| Message::Gathered(Aggregate { by, quorum });
+        let aggregate = |quorum| Message::Aggregate(Aggregate { by, quorum });
         let notarization = Notarization::forge(view, hash, &votes);
         let message = match kind {
             0 => Message::Certificate(Certificate::Notarization(notarization?)),

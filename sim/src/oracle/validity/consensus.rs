@@ -30,22 +30,22 @@ impl Validity {
             }
             Message::Vote(vote) => self.vote(epoch, vote),
             Message::Certificate(certificate) => self.certificate(epoch, certificate),
-            Message::Gathered(aggregate) => match &aggregate.quorum {
+            Message::Aggregate(aggregate) => match &aggregate.quorum {
                 Quorum::Notarization(notarization) => self.notarization(epoch, notarization),
                 Quorum::Finalization(finalization) => self.finalization(epoch, finalization),
             },
             Message::Block(block) => self.block(epoch, block),
             Message::Decided(blocks) => blocks.iter().try_for_each(|block| self.decided(block)),
-            Message::Inquiry(request) => {
+            Message::ViewRequest(request) => {
                 let (requester, nonce, signature): (ValidatorIndex, Hash, _) = recode(request);
                 self.recovery(epoch, requester, &encode(&(0_u8, requester, nonce)), signature)
             }
-            Message::Testimony(response) | Message::Answer(response) => {
+            Message::BroadcastViewResponse(response) | Message::ViewResponse(response) => {
                 let (requester, nonce, voter, view, signature): (ValidatorIndex, Hash, _, View, _) =
                     recode(response);
                 self.recovery(epoch, voter, &encode(&(1_u8, requester, nonce, view)), signature)
             }
-            Message::Status(_) | Message::Request(_) | Message::Holdings(_) => Ok(()),
+            Message::Status(_) | Message::Request(_) | Message::VoteSummary(_) => Ok(()),
         }
     }
 

@@ -198,14 +198,12 @@ impl Validity {
             Packet::Letter(letter) => self.letter(letter),
             Packet::Chat(line) => self.line(line),
             Packet::Rotation(endorsed) => self.rotation(endorsed, |_| 1),
-            Packet::Reaction { id, reaction: SubmitStatus::Final { height, proof } } => {
+            Packet::Reaction { id, status: SubmitStatus::Final { height, proof } } => {
                 self.inclusion(id, *height, proof)
             }
             Packet::Ends(ends) => ends.iter().try_for_each(|end| self.end(end)),
             Packet::Part { answer: PartAnswer::Split(_) | PartAnswer::Gone, .. }
-            | Packet::Reaction {
-                reaction: SubmitStatus::Taken | SubmitStatus::Refused(_), ..
-            }
+            | Packet::Reaction { status: SubmitStatus::Taken | SubmitStatus::Refused(_), .. }
             | Packet::AskShares { .. }
             | Packet::AskGenesis
             | Packet::AskSnapshot

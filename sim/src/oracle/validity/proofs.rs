@@ -37,10 +37,13 @@ struct Subtree {
 }
 
 impl Validity {
-    pub(super) fn response(&self, Response { subject, trail, found }: &Response) -> Verdict {
-        let last = trail.as_ref().map(|trail| self.header_chain(trail)).transpose()?;
+    pub(super) fn response(&self, Response { query, header_chain, found }: &Response) -> Verdict {
+        let last = header_chain
+            .as_ref()
+            .map(|header_chain| self.header_chain(header_chain))
+            .transpose()?;
         let root = last.map(|header| header.commitments.state).ok_or("a proof has no header");
-        match (*subject, found) {
+        match (*query, found) {
             (_, Found::Nothing(_)) | (Query::Headers, Found::Headers) => Ok(()),
             (Query::Entry(key), Found::Entry(value, proof)) => entry(root?, key, value, proof),
             (Query::Entry(key), Found::Absent(part)) => absence(root?, key, part),
@@ -57,7 +60,7 @@ impl Validity {
     }
 
     pub(super) fn push(&self, push: &Push) -> Verdict {
-        let root = self.header_chain(&push.trail)?.commitments.state;
+        let root = self.header_chain(&push.header_chain)?.commitments.state;
         for proof in push.entries.iter() {
             let verdicts = self.subscribed.iter().map(|key| match proof {
                 EntryProof::Entry(value, proof) => entry(root, *key, value, proof),
@@ -73,7 +76,7 @@ impl Validity {
     /// The payouts are not checked: they follow from the table and the dice.
     fn receipt(&self, receipt: &Receipt) -> Verdict {
         let Receipt { claim, header, dice_key, .. } = receipt;
-        self.final_by(header, &receipt.trail, &receipt.finalization)?;
+        self.final_by(header, &receipt.header_chain, &receipt.finalization)?;
         let has_signers = receipt.validators[..] == *self.validators(header.epoch);
         require(has_signers, "a receipt names other validators")?;
         let (root, epoch, version) = (header.commitments.state, header.epoch, dice_key.version);

@@ -64,7 +64,7 @@ impl Validity {
                     response @ Response { found: Found::Receipt(_), .. },
                 )),
                 _,
-            ) => self.response(&Response { trail: None, ..response.clone() }),
+            ) => self.response(&Response { header_chain: None, ..response.clone() }),
             // It skips a pushed receipt whose validators it does not know yet, or whose roll
             // another peer may have pushed already.
             (Content::Push(PushMessage::Push(push)), Some(tip)) => {

@@ -93,8 +93,7 @@ pub struct Happening {
     /// Kind of event.
     pub kind: Kind,
     /// Node.
-    #[doc(alias = "node")]
-    pub place: u16,
+    pub node: u16,
     /// A number whose meaning depends on the kind, such as a view.
     pub what: u64,
     /// Digest of the run after the event.
@@ -120,8 +119,7 @@ pub struct SaidVote {
     /// Simulated time, in microseconds.
     pub at: u64,
     /// Voter.
-    #[doc(alias = "node")]
-    pub place: u16,
+    pub node: u16,
     /// Kind of vote.
     pub kind: VoteKind,
     /// View of the vote.
@@ -257,7 +255,7 @@ impl Recorder {
         let happening = Happening {
             at: now.as_micros(),
             kind,
-            place: node as u16,
+            node: node as u16,
             what,
             digest: digest.value(),
         };
@@ -317,7 +315,7 @@ impl Recorder {
             Statement::Finalize { block, .. } => (VoteKind::Finalize, Some(block)),
         };
         let (at, node, view) = (now.as_micros(), node as u16, vote.view().0);
-        let said = SaidVote { at, place: node, kind, view, block };
+        let said = SaidVote { at, node, kind, view, block };
         let Timeline { votes, recent_votes, overview, span, complete, .. } = timeline;
         let recent = recent_votes.entry(node).or_default();
         if recent.iter().any(|it| it.at + REPEATED_US > at && SaidVote { at, ..*it } == said) {
@@ -335,7 +333,7 @@ impl Recorder {
 
     pub(crate) fn inflict(&mut self, now: Time, fault: &TimedFault) {
         if let Some(Timeline { faults, overview, span, complete, .. }) = &mut self.timeline {
-            if let TimedFault::Wipe { place: node } = fault {
+            if let TimedFault::Wipe { node } = fault {
                 overview.reached(now.as_micros(), usize::from(*node), 0);
             }
             push(faults, (now.as_micros(), fault.clone()), |it| it.0, MAX_FAULTS, *span, complete);
@@ -479,7 +477,7 @@ impl Happening {
         bytes[..8].copy_from_slice(&self.at.to_le_bytes());
         bytes[8..16].copy_from_slice(&self.what.to_le_bytes());
         bytes[16..24].copy_from_slice(&self.digest.to_le_bytes());
-        bytes[24..26].copy_from_slice(&self.place.to_le_bytes());
+        bytes[24..26].copy_from_slice(&self.node.to_le_bytes());
         bytes[26] = self.kind as u8;
         bytes
     }
@@ -491,7 +489,7 @@ impl Happening {
             at: word(0)?,
             what: word(8)?,
             digest: word(16)?,
-            place: u16::from_le_bytes([bytes[24], bytes[25]]),
+            node: u16::from_le_bytes([bytes[24], bytes[25]]),
             kind: *Kind::ALL.get(usize::from(bytes[26]))?,
         })
     }
@@ -543,7 +541,7 @@ mod tests {
     fn entries_survive_the_file() {
         for (index, kind) in Kind::ALL.into_iter().enumerate() {
             assert_eq!(kind as usize, index);
-            let happening = Happening { at: 1, kind, place: 2, what: 3, digest: 4 };
+            let happening = Happening { at: 1, kind, node: 2, what: 3, digest: 4 };
             assert_eq!(Happening::from_bytes(&happening.to_bytes()), Some(happening));
         }
     }

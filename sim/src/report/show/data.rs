@@ -186,9 +186,9 @@ fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
     let (mut outages, mut down) = (Vec::new(), BTreeMap::new());
     for it in &timeline.processes {
         if it.kind == Kind::Stop {
-            down.insert(it.place, it.at);
-        } else if let Some(since) = down.remove(&it.place) {
-            outages.push((it.place, since, it.at));
+            down.insert(it.node, it.at);
+        } else if let Some(since) = down.remove(&it.node) {
+            outages.push((it.node, since, it.at));
         }
     }
     outages.extend(down.into_iter().map(|(node, since)| (node, since, end)));
@@ -224,7 +224,7 @@ fn steps(timeline: &Timeline) -> Vec<(u64, u16, &'static str, u64)> {
     ];
     let steps = timeline.happenings.iter().filter_map(|it| {
         let (_, name) = names.iter().find(|(kind, _)| *kind == it.kind)?;
-        Some((it.at, it.place, *name, it.what))
+        Some((it.at, it.node, *name, it.what))
     });
     steps.collect()
 }
@@ -238,7 +238,7 @@ fn votes(timeline: &Timeline) -> Vec<(u64, u16, &'static str, u64, String)> {
             VoteKind::Finalize => "finalize",
         };
         let block = vote.block.map(|block| block.short()).unwrap_or_default();
-        (vote.at, vote.place, kind, vote.view, block)
+        (vote.at, vote.node, kind, vote.view, block)
     });
     votes.collect()
 }

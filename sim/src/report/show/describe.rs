@@ -70,12 +70,12 @@ fn summary(packet: &Packet) -> (Topic, String) {
     match packet {
         Packet::Consensus(message) => consensus(message),
         Packet::Finalize { vote, .. } => with_share(vote),
-        Packet::Compact(compact) => proposal("Compact proposal", &compact.headline.header),
+        Packet::Compact(compact) => proposal("Compact proposal", &compact.compact_proposal.header),
         Packet::InEpoch { epoch, agreement } => {
             let (topic, text) = match agreement {
                 Agreement::Consensus(message) => consensus(message),
                 Agreement::Finalize { vote, .. } => with_share(vote),
-                Agreement::Compact(it) => proposal("Compact proposal", &it.headline.header),
+                Agreement::Compact(it) => proposal("Compact proposal", &it.compact_proposal.header),
             };
             (topic, format!("{text}, epoch {}", epoch.0))
         }
@@ -118,7 +118,7 @@ fn consensus(message: &Message) -> (Topic, String) {
     let text = match message {
         Message::Proposal(it) => return proposal("Proposal", &it.block.header),
         Message::Vote(it) => return vote(it),
-        Message::Gathered(aggregate) => {
+        Message::Aggregate(aggregate) => {
             let is_notarization = matches!(aggregate.quorum, Quorum::Notarization(_));
             let topic = if is_notarization { Topic::Notarize } else { Topic::Finalize };
             let (what, by) = (variant(&aggregate.quorum), aggregate.by.0);
@@ -129,10 +129,12 @@ fn consensus(message: &Message) -> (Topic, String) {
         Message::Request(it) => format!("Request: {}", variant(it)),
         Message::Block(it) => format!("Block at height {}", it.header.height.0),
         Message::Decided(it) => format!("Final blocks ({})", it.len()),
-        Message::Holdings(_) => "List of votes held".to_owned(),
-        Message::Inquiry(_) => "Request for the current view, after a lost journal".to_owned(),
-        Message::Testimony(it) if it.as_offer().is_some() => "Offer to jump".to_owned(),
-        Message::Testimony(_) | Message::Answer(_) => "Response with the current view".to_owned(),
+        Message::VoteSummary(_) => "List of votes held".to_owned(),
+        Message::ViewRequest(_) => "Request for the current view, after a lost journal".to_owned(),
+        Message::BroadcastViewResponse(it) if it.as_offer().is_some() => "Offer to jump".to_owned(),
+        Message::BroadcastViewResponse(_) | Message::ViewResponse(_) => {
+            "Response with the current view".to_owned()
+        }
     };
     (Topic::Sync, text)
 }
@@ -227,7 +229,7 @@ impl fmt::Display for Decision {
                 let node = node.map(|node| format!(", node {node}")).unwrap_or_default();
                 write!(f, "at {:.3} s{node}: {text}", millis(at) / 1e3)
             }
-            Self::Choice { place: node, nth, choice } => {
+            Self::Choice { node, nth, choice } => {
                 write!(f, "hostile node {node} takes action {choice} at its opportunity {nth}")
             }
         }
@@ -237,18 +239,16 @@ impl fmt::Display for Decision {
 /// Describes a timed fault, and returns the node that it concerns.
 pub(super) fn fault(fault: &TimedFault) -> (Option<u16>, String) {
     let (node, text) = match fault {
-        TimedFault::Crash { place: node, lied: 0, .. } => (node, "Crash".to_owned()),
-        TimedFault::Crash { place: node, lied, .. } => {
+        TimedFault::Crash { node, lied: 0, .. } => (node, "Crash".to_owned()),
+        TimedFault::Crash { node, lied, .. } => {
             (node, format!("Crash; the disk loses up to {lied} durable records"))
         }
-        TimedFault::Wipe { place: node } => (node, "Crash; the disk is lost".to_owned()),
-        TimedFault::Full { place: node } => (node, "Disk full".to_owned()),
-        TimedFault::Unreadable { place: node } => (node, "Disk unreadable".to_owned()),
-        TimedFault::Rot { place: node, .. } => (node, "A journal record is corrupted".to_owned()),
-        TimedFault::Restart { place: node } => (node, "Restart".to_owned()),
-        TimedFault::Jump { place: node, by_ms } => {
-            (node, format!("Wall clock jumps by {by_ms} ms"))
-        }
+        TimedFault::Wipe { node } => (node, "Crash; the disk is lost".to_owned()),
+        TimedFault::Full { node } => (node, "Disk full".to_owned()),
+        TimedFault::Unreadable { node } => (node, "Disk unreadable".to_owned()),
+        TimedFault::Rot { node, .. } => (node, "A journal record is corrupted".to_owned()),
+        TimedFault::Restart { node } => (node, "Restart".to_owned()),
+        TimedFault::Jump { node, by_ms } => (node, format!("Wall clock jumps by {by_ms} ms")),
         TimedFault::Heal { id } => return (None, format!("Partition {id} heals")),
         TimedFault::Cut { id, left, right, one_way, breaks } => {
             let (left, right) = (nodes(left), nodes(right));

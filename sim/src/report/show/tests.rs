@@ -110,7 +110,7 @@ fn frames_on_encrypted_links_are_not_decoded() {
 fn text_from_the_run_cannot_end_the_data_or_fill_the_template() {
     let mut outcome = recorded(&RunConfig { faulty_ms: 100, stabilises_ms: 100, ..config() });
     let message = "</script><!--<script>/*SCRIPT*/ /*STYLE*/ \"DATA\"".to_owned();
-    let violation = Violation { at: 5, check: Check::Panic, place: None, message: message.clone() };
+    let violation = Violation { at: 5, check: Check::Panic, node: None, message: message.clone() };
     outcome.report.violation = Some(violation);
     let page = html(&outcome);
     assert_eq!(data_in(&page)["violation"]["message"], message);

@@ -50,7 +50,7 @@ impl Backup {
     pub(super) fn take(world: &World, host: usize, number: u8) -> Self {
         let node = world.node(host).expect("the host runs");
         let copy =
-            |index: usize| (index, (world.places[index].disk.clone(), world.places[index].lost));
+            |index: usize| (index, (world.nodes[index].disk.clone(), world.nodes[index].lost));
         let disks = validators_of(world, node).into_iter().map(copy).collect();
         Self {
             number,
@@ -86,18 +86,18 @@ impl Backup {
     /// Replaces the disk of a stopped validator, and starts it.
     pub(super) fn start(&self, world: &mut World, node: usize, method: Method) {
         self.put_back(world, node, method);
-        let block = last_block(&world.places[node].disk).unwrap_or(self.tip);
+        let block = last_block(&world.nodes[node].disk).unwrap_or(self.tip);
         let block = world.history.branches.describe(block);
         let kind = if method == Method::Restore { "Restore" } else { "Old copy" };
         world.log(Some(node), format!("{kind} from backup {}, which ends in {block}", self.number));
         world.history.views.insert(node, self.view);
         world.start(node);
-        world.recorder.went_back(world.now, node, world.places[node].height.0);
+        world.recorder.went_back(world.now, node, world.nodes[node].height.0);
     }
 
     fn put_back(&self, world: &mut World, node: usize, method: Method) {
         let (disk, was_lost) = &self.disks[&node];
-        let it = &mut world.places[node];
+        let it = &mut world.nodes[node];
         it.promises.clear();
         it.lost = *was_lost || method == Method::Restore;
         it.overrides = method != Method::Copy;

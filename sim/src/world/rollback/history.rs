@@ -117,7 +117,7 @@ impl World {
             tally.height = tally.height.max(height.0);
             tally.transactions += u64::from(*transactions);
         } else if let Notice::PeerUp { peer, .. } = notice {
-            let it = &self.places[index];
+            let it = &self.nodes[index];
             let view =
                 self.node(index).map(|node| (node.validators().1.epoch.0, node.current_view().0));
             if it.height.0 == 0 && view.is_none_or(|view| view == (0, 1)) {

@@ -78,13 +78,13 @@ pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     let is_suitable = has_script
         && validators.iter().all(|node| !world.roles.faulty().contains(node))
         && world.excluded.is_empty()
-        && world.places.iter().all(|node| !node.gone);
+        && world.nodes.iter().all(|node| !node.gone);
     let Some(host) = validators.iter().copied().max_by_key(balance).filter(|_| is_suitable) else {
         return Ok(());
     };
     for node in world.roles.byzantine.clone() {
         world.stop(node);
-        world.places[node].gone = true;
+        world.nodes[node].gone = true;
     }
     world.history.has_begun = true;
     world.checks.end();
@@ -189,7 +189,7 @@ impl Rollback<'_> {
             Step::Stop { node } => {
                 let is_outage = !self.diskless.is_empty() && self.unbroken_view.is_none();
                 is_member(node)
-                    && self.world.places[usize::from(node)].process.is_some()
+                    && self.world.nodes[usize::from(node)].process.is_some()
                     && (is_outage || self.players().contains(&node.into()))
             }
             Step::Restart { node } | Step::ShiftClock { node, .. } => is_member(node),
@@ -223,7 +223,7 @@ impl Rollback<'_> {
     fn may_fall_short(&self, backup: &Backup) -> bool {
         let highest = self.world.history.highest_view;
         let is_ahead = |node: &usize| {
-            is_jump(highest, View(self.world.places[*node].clock.unix_ms(self.world.now) * 1_000))
+            is_jump(highest, View(self.world.nodes[*node].clock.unix_ms(self.world.now) * 1_000))
         };
         is_jump(backup.view(), highest)
             && backup.validators().filter(is_ahead).count() <= self.faults
@@ -264,7 +264,7 @@ impl Rollback<'_> {
                 self.world.count("operator overrode a lost journal");
                 self.world.diagnosis.operator_step("lost journal overridden");
                 self.world.crash(node, 1_000, 0);
-                self.world.places[node].overrides = true;
+                self.world.nodes[node].overrides = true;
                 self.world.start(node);
             }
         }
@@ -326,15 +326,15 @@ impl Rollback<'_> {
         self.world.diagnosis.operator_step("node reset");
         self.world.recorder.went_back(self.world.now, node, 0);
         self.world.history.views.remove(&node);
-        let keys = self.world.places[node].keys.clone();
+        let keys = self.world.nodes[node].keys.clone();
         self.world.wipe(node);
-        self.world.places[node].keys = keys;
+        self.world.nodes[node].keys = keys;
         self.world.start(node);
     }
 
     /// Advances all wall clocks, which is cheaper than simulating that time.
     fn pass_time(&mut self, ms: i64) {
-        (0..self.world.places.len()).for_each(|node| self.world.jump_wall_clock(node, ms));
+        (0..self.world.nodes.len()).for_each(|node| self.world.jump_wall_clock(node, ms));
     }
 
     /// Runs for a random time below `most_us`.
@@ -347,7 +347,7 @@ impl Rollback<'_> {
         &mut self,
         mut missing: impl FnMut(&mut Self) -> Option<String>,
     ) -> Result<(), Violation> {
-        let all: BTreeSet<usize> = (0..self.world.places.len()).collect();
+        let all: BTreeSet<usize> = (0..self.world.nodes.len()).collect();
         let mut deadline = Deadline::new(self.world, &all, WAIT_US);
         while let Some(what) = missing(self) {
             self.advise_validators()?;
@@ -387,7 +387,7 @@ impl Rollback<'_> {
     /// Returns the other honest members.
     fn players(&self) -> Vec<usize> {
         let validators = self.validators();
-        let is_player = |node: &usize| !validators.contains(node) && !self.world.places[*node].gone;
+        let is_player = |node: &usize| !validators.contains(node) && !self.world.nodes[*node].gone;
         (0..self.world.run_config.member_count()).filter(is_player).collect()
     }
 

@@ -67,7 +67,7 @@ impl Rollback<'_> {
         }
         let epoch = state.meta().epoch;
         let mut approvers = self.validators();
-        let card = joiner.map(|node| &self.world.places[node]);
+        let card = joiner.map(|node| &self.world.nodes[node]);
         let card = card.map(|it| ValidatorCard::new(&it.keypair, it.proof));
         let join = List::new(card.into_iter().collect()).expect("at most one");
         let leave = leaver.map(|node| self.world.address(node).peer);
@@ -88,7 +88,7 @@ impl Rollback<'_> {
             for node in &approvers {
                 let peer = script.world.address(*node).peer;
                 let is_due = approvals.as_ref().is_some_and(|it| !it.contains(&peer));
-                let pending = &script.world.places[*node].commands;
+                let pending = &script.world.nodes[*node].commands;
                 if is_due && submitted.get(node).is_none_or(|id| !pending.contains_key(id)) {
                     let approval = Operation::Approve { proposer, change: change.hash() };
                     submitted.extend(script.operate(*node, approval).map(|id| (*node, id)));

@@ -57,7 +57,7 @@ impl Rollback<'_> {
         let may_fall_short = only.is_none() && self.may_fall_short(&backup);
         if may_fall_short {
             self.world.count("validator went back after a fast clock");
-            others = (0..self.world.places.len()).collect();
+            others = (0..self.world.nodes.len()).collect();
         }
         others.retain(|node| !nodes.contains(node));
         let is_hidden = is_hidden || may_fall_short;
@@ -116,7 +116,7 @@ impl Rollback<'_> {
         let host = self.host;
         let players = self.players();
         let is_unaware = |node: &usize| {
-            let it = &self.world.places[*node];
+            let it = &self.world.nodes[*node];
             let tip = copy::last_block(&it.disk).filter(|_| it.process.is_none());
             tip.is_some_and(|block| !self.is_on_chain(block))
         };
@@ -131,7 +131,7 @@ impl Rollback<'_> {
             return Ok(());
         };
         let others: Vec<_> =
-            (0..self.world.places.len()).filter(|it| *it != unaware && *it != newcomer).collect();
+            (0..self.world.nodes.len()).filter(|it| *it != unaware && *it != newcomer).collect();
         self.cut(CUT, &[unaware], &others);
         self.world.start(unaware);
         // The link to the host comes up second, but before any block arrives.
@@ -142,7 +142,7 @@ impl Rollback<'_> {
         self.wait(|script| {
             script.lacks_branch(newcomer).filter(|_| script.halt_cause(newcomer).is_none())
         })?;
-        let process = (newcomer, self.world.places[newcomer].life);
+        let process = (newcomer, self.world.nodes[newcomer].life);
         let knew_host =
             self.world.history.early_links.contains(&(process, self.world.address(host).peer));
         if knew_host && self.halt_cause(newcomer).is_some() {

@@ -44,7 +44,7 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
         return Ok(());
     }
     without_play(world, |world| {
-        let relays = world.run_config.member_count()..world.places.len();
+        let relays = world.run_config.member_count()..world.nodes.len();
         relays.clone().for_each(|relay| world.stop(relay));
         let full = world.run_config.full_node_count();
         rotate(world, &running(world, 0..full / 2))?;

@@ -104,7 +104,7 @@ impl Calm<'_> {
 
     /// A full and a light node start without any block, several epochs behind.
     pub(super) fn newcomers(&mut self) -> Outcome {
-        let height = self.world.places[HOST].height;
+        let height = self.world.nodes[HOST].height;
         let epochs = host(self.world).state().meta().epoch.0 as u32;
         let linked = self.bound().messages(HANDSHAKE);
         let batches = height.0.div_ceil(FETCHED_BLOCKS) as u32;
@@ -119,7 +119,7 @@ impl Calm<'_> {
         {
             self.world.wipe(node);
             self.world.start(node);
-            self.expect(name, node, &bound, |world| world.places[node].height >= height)?;
+            self.expect(name, node, &bound, |world| world.nodes[node].height >= height)?;
         }
         Ok(())
     }

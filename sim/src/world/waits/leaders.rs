@@ -74,7 +74,7 @@ impl Calm<'_> {
     }
 
     fn set_strategy(&mut self, strategy: Option<&Strategy>) {
-        for node in &mut self.world.places {
+        for node in &mut self.world.nodes {
             if let Some(Process::Hostile(hostile)) = &mut node.process {
                 hostile.set_strategy(strategy);
             }

@@ -73,7 +73,7 @@ impl<'a> Calm<'a> {
         let guest = world.run_config.full_node_count();
         world.is_playing = false;
         world.owners.finish();
-        world.places.iter_mut().for_each(|node| node.clock.wall_error_ms = 0);
+        world.nodes.iter_mut().for_each(|node| node.clock.wall_error_ms = 0);
         Self { world, rng, friend: guest - 1, guest, spectator: guest + 1, poller: guest + 2 }
     }
 

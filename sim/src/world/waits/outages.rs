@@ -85,10 +85,10 @@ impl Calm<'_> {
             self.round("wait for a roll after a restart", *seat, &bound)?;
         }
         self.restart(self.validators())?;
-        let height = self.world.places[HOST].height;
+        let height = self.world.nodes[HOST].height;
         let bound = self.bound().and(QUIET).messages(HANDSHAKE).blocks(2);
         self.expect("wait for an idle block after a restart", HOST, &bound, |world| {
-            world.places[HOST].height > height
+            world.nodes[HOST].height > height
         })?;
         for seat in seats {
             self.restart(seat.player..seat.player + 1)?;
@@ -192,7 +192,7 @@ impl Calm<'_> {
 
     fn cut_off(&mut self, nodes: &[usize], breaks: bool) {
         self.world.checks.require_timeouts(Duration::ZERO);
-        let all = 0..self.world.places.len() as u16;
+        let all = 0..self.world.nodes.len() as u16;
         let (left, right) = all.partition(|node| nodes.contains(&usize::from(*node)));
         self.world.cut(CUT, Cut { left, right, one_way: false, breaks });
     }

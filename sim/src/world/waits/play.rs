@@ -100,7 +100,7 @@ impl Calm<'_> {
 
     fn watch(&mut self, node: usize, table: TableId) {
         if self.world.light_node(node).is_some() {
-            self.world.places[node].client.table = Some(table);
+            self.world.nodes[node].client.table = Some(table);
             self.world.subscribe(node);
             self.world.drain_actions(node);
         }
@@ -181,7 +181,7 @@ impl Calm<'_> {
         })?;
         let bound = bound.messages(1).and(PUSH_PAUSE);
         self.expect_since(start, "wait for a pushed roll", spectator, &bound, |world| {
-            world.places[spectator].client.receipts.newest >= Some(round)
+            world.nodes[spectator].client.receipts.newest >= Some(round)
         })?;
         if player == self.poller {
             return Ok(());
@@ -190,7 +190,7 @@ impl Calm<'_> {
         // This push follows the previous one closely, and a large one prolongs the pause.
         let bound = self.bound().messages(2).times(2, PUSH_PAUSE);
         self.expect("wait for a pushed roll", spectator, &bound, |world| {
-            world.places[spectator].client.receipts.newest > Some(round)
+            world.nodes[spectator].client.receipts.newest > Some(round)
         })
     }
 
@@ -200,9 +200,9 @@ impl Calm<'_> {
         self.world.submit(HOST, Command::Operate(seat.bet(self.world)));
         let bound = self.command_bound(HOST);
         self.expect("wait for a bet", HOST, &bound, |world| !world.is_waiting(HOST))?;
-        let height = self.world.places[HOST].height;
+        let height = self.world.nodes[HOST].height;
         self.expect("wait for a pushed bet", spectator, &delay.messages(2), |world| {
-            world.places[spectator].client.pushed >= Some(height)
+            world.nodes[spectator].client.pushed >= Some(height)
         })
     }
 
@@ -210,15 +210,15 @@ impl Calm<'_> {
     pub(super) fn idle_network(&mut self) -> Outcome {
         self.rest()?;
         for _ in 0..2 {
-            let height = self.world.places[HOST].height;
+            let height = self.world.nodes[HOST].height;
             let bound = self.bound().and(QUIET).blocks(1);
             self.expect("wait for an idle block", HOST, &bound, |world| {
-                world.places[HOST].height > height
+                world.nodes[HOST].height > height
             })?;
             let spectator = self.spectator;
             let bound = self.bound().and(HEARTBEAT).messages(2);
             self.expect("wait for a heartbeat", spectator, &bound, |world| {
-                world.places[spectator].client.pushed > Some(height)
+                world.nodes[spectator].client.pushed > Some(height)
             })?;
         }
         Ok(())

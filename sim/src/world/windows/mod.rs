@@ -58,7 +58,7 @@ impl World {
     /// does not influence the run.
     pub fn set_threads(&mut self, threads: usize) {
         if self.lookahead().is_some() {
-            self.windows.pool = Pool::new(threads.min(self.places.len()));
+            self.windows.pool = Pool::new(threads.min(self.nodes.len()));
         }
     }
 
@@ -79,7 +79,7 @@ impl World {
     /// Runs the window that begins with `first`. Returns the step that ends it early, if one does:
     /// such a step may concern any node.
     pub(super) fn run_window(&mut self, first: Step, length: Duration) -> Option<Step> {
-        self.windows.inboxes.resize_with(self.places.len(), Inbox::new);
+        self.windows.inboxes.resize_with(self.nodes.len(), Inbox::new);
         let mut last = self.distribute(first);
         if self.windows.ready.is_empty() {
             return last;
@@ -122,10 +122,10 @@ impl World {
             Step::WindowEnd => return None,
             _ => return Some(step),
         };
-        if self.places[node].suspension.is_some() {
+        if self.nodes[node].suspension.is_some() {
             return Some(step);
         }
-        let it = &mut self.places[node];
+        let it = &mut self.nodes[node];
         let event = match step {
             Step::Deliver { edge, generation, frame } => {
                 let link = self.arrival(edge as usize, generation, &frame)?;
@@ -172,7 +172,7 @@ impl World {
 
     fn begin_turn(&mut self, node: usize, window_end: Time) -> Option<Box<Turn>> {
         let inbox = take(&mut self.windows.inboxes[node]);
-        let process = self.places[node].process.take()?;
+        let process = self.nodes[node].process.take()?;
         let decisions = match process {
             Process::Hostile(_) => self.decisions.fork(node as u16),
             Process::Honest(_) | Process::Light(_) | Process::Relay(_) => Decisions::drawn(&[]),
@@ -180,7 +180,7 @@ impl World {
         Some(Box::new(Turn {
             node,
             process,
-            clock: self.places[node].clock.clone(),
+            clock: self.nodes[node].clock.clone(),
             decisions,
             inbox,
             window_end,
@@ -193,7 +193,7 @@ impl World {
 
     fn end_turn(&mut self, turn: Turn) -> (usize, Log) {
         let Turn { node, process, decisions, inbox, log, .. } = turn;
-        self.places[node].process = Some(process);
+        self.nodes[node].process = Some(process);
         self.decisions.join(decisions);
         if !inbox.is_empty() {
             self.windows.ready.push(node);
@@ -204,7 +204,7 @@ impl World {
 
     /// Executes the actions of a turn, each at its own time, and checks the node.
     fn apply(&mut self, node: usize, log: Log) {
-        let height = self.places[node].height;
+        let height = self.nodes[node].height;
         let last_actions = log.last_actions.unwrap_or(0);
         let reported = log.effects.len() - last_actions;
         self.digest.word(log.digest.value());
@@ -215,7 +215,7 @@ impl World {
                     self.events += 1;
                     self.note(kind, node, what);
                     if kind == Kind::Persisted {
-                        self.places[node].disk.synced(what as usize + 1);
+                        self.nodes[node].disk.synced(what as usize + 1);
                         self.promise(node);
                     }
                 }
@@ -227,7 +227,7 @@ impl World {
                 }
                 Effect::Other(action) => {
                     self.execute(node, *action);
-                    if self.places[node].process.is_none() {
+                    if self.nodes[node].process.is_none() {
                         break;
                     }
                 }
@@ -237,7 +237,7 @@ impl World {
         if let Some(panic) = log.panic {
             panic.resume();
         }
-        let is_hostile = matches!(self.places[node].process, Some(Process::Hostile(_)));
+        let is_hostile = matches!(self.nodes[node].process, Some(Process::Hostile(_)));
         if log.last_actions.is_some() || is_hostile || self.diagnosis.is_sample_due(self.now) {
             self.drain_remaining_actions(node, height, last_actions);
         } else if let Some(deadline) = log.deadline {

@@ -70,7 +70,7 @@ fn history(scheduler: Scheduler, trace: &Path) -> (String, Vec<(u16, u64, Kind, 
         Runner::new().watch(Watch { trace: Some(trace), ..Watch::default() }).run(&config);
     let kinds = [Kind::Received, Kind::Persisted, Kind::Finalized];
     let events = compare::read(trace).unwrap().into_iter().filter(|it| kinds.contains(&it.kind));
-    let mut events: Vec<_> = events.map(|it| (it.place, it.at, it.kind, it.what)).collect();
+    let mut events: Vec<_> = events.map(|it| (it.node, it.at, it.kind, it.what)).collect();
     events.retain(|(_, at, ..)| *at < 500_000);
     events.sort_unstable();
     (outcome.report.digest, events)

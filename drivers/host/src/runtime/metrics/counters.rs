@@ -223,10 +223,10 @@ impl Counters {
             CommandError::TooManyTables => "too_many_tables",
             CommandError::NotAtTable => "not_at_table",
             CommandError::TooMuchTalk => "too_much_talk",
-            CommandError::TooManyLetters => "too_many_letters",
+            CommandError::TooManyDirectMessages => "too_many_letters",
             CommandError::ToOneself => "to_oneself",
-            CommandError::NoRotation(_) => "no_rotation",
-            CommandError::NotAuthentic => "not_authentic",
+            CommandError::Rotation(_) => "no_rotation",
+            CommandError::Authentication => "not_authentic",
             CommandError::Halted => "halted",
             CommandError::Muted => "muted",
         };

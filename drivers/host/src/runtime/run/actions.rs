@@ -25,7 +25,7 @@ impl Loop {
                     }
                     self.act(action)?;
                 }
-                LightOutput::Answer { question: query, answer } => {
+                LightOutput::Response { request: query, answer } => {
                     if let Some(reply) = self.proof_replies.remove(&query) {
                         reply(answer);
                     }

@@ -134,7 +134,7 @@ fn deal_for_an_abandoned_change_is_no_offence() {
         let refused = epochs.net.chain.submit_record(deal).unwrap_err();
         let is_nobodys_fault = matches!(
             refused,
-            RecordPoolError::Untrue(RecordError::Epoch) | RecordPoolError::Bad(_)
+            RecordPoolError::InvalidRecord(RecordError::Epoch) | RecordPoolError::Bad(_)
         );
         assert!(is_nobodys_fault, "{refused:?}");
     }

@@ -57,7 +57,10 @@ impl Night {
         let reconfiguration =
             Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
         night.edit(|entries| {
-            entries.insert(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
+            entries.insert(
+                StateKey::Reconfiguration,
+                StateEntry::Reconfiguration(Box::new(reconfiguration)),
+            );
             entries.insert(StateKey::Account(peer(100)), StateEntry::Account(Account::default()));
         });
         night

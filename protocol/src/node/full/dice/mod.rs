@@ -338,7 +338,7 @@ impl Node {
                 }
                 self.relay();
             }
-            Err(RecordPoolError::Untrue(error)) => match error {
+            Err(RecordPoolError::InvalidRecord(error)) => match error {
                 RecordError::Malformed(malformed) => self.penalise(link, malformed.into()),
                 RecordError::NotAMember => self.penalise(link, Fault::NotAValidator),
                 RecordError::BadSignature => self.penalise(link, Fault::BadSignature),

@@ -91,7 +91,7 @@ impl Node {
                 continue;
             }
             let is_early = accusation.epoch().is_some_and(|epoch| epoch > current);
-            let is_done = match self.chain.judge(&validator, &accusation) {
+            let is_done = match self.chain.verify_accusation(&validator, &accusation) {
                 Ok(_) => self.accuse_on_chain(validator, accusation.clone()),
                 Err(Rejection::OldRules) => false,
                 Err(_) => !is_early,

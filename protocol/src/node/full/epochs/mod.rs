@@ -128,7 +128,7 @@ impl Node {
                 Agreement::Consensus(message) => consensus::Input::Received { link, message },
                 // It could not be expanded, so the mempool lacks some of its transactions.
                 Agreement::Compact(compact) if compact.is_consistent() => {
-                    consensus::Input::Proposed { link, headline: compact.headline }
+                    consensus::Input::Proposed { link, compact_proposal: compact.compact_proposal }
                 }
                 Agreement::Compact(_) => return self.penalise(link, Fault::BadBlock),
                 Agreement::Finalize { vote, key, share } => {
@@ -141,7 +141,7 @@ impl Node {
             let message = match agreement {
                 Agreement::Consensus(message) => message,
                 Agreement::Finalize { vote, .. } => Message::Vote(vote),
-                Agreement::Compact(compact) => Message::Vote(compact.headline.vote),
+                Agreement::Compact(compact) => Message::Vote(compact.compact_proposal.vote),
             };
             consensus::Input::ReceivedIn { link, epoch, message }
         };

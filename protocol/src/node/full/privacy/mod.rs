@@ -474,7 +474,7 @@ pub(crate) fn page_of_ends<'a>(
 
 impl From<RotationError> for CommandError {
     fn from(reason: RotationError) -> Self {
-        Self::NoRotation(reason)
+        Self::Rotation(reason)
     }
 }
 

@@ -234,7 +234,7 @@ impl Node {
         }
         self.sync.snapshots.expire_downloads(self.now);
         if !self.sync.writer.is_busy() && self.sync.snapshots.start_requested() {
-            self.consensus.handle(self.now, consensus::Input::BaseWanted);
+            self.consensus.handle(self.now, consensus::Input::CheckpointWanted);
         }
         let was_active = self.sync.fetcher.is_active();
         if self.sync.fetcher.update(self.now, &self.consensus) {

@@ -232,10 +232,15 @@ impl ProofCache {
             .for_player(player)?)
     }
 
-    pub(super) fn answer(&mut self, chain: &Chain, query: Request, reads_slices: bool) -> Response {
-        let (requested, header_chain) = (query.subject, self.headers_above(query.above));
+    pub(super) fn answer(
+        &mut self,
+        chain: &Chain,
+        request: Request,
+        reads_slices: bool,
+    ) -> Response {
+        let (query, header_chain) = (request.query, self.headers_above(request.above));
         let is_current = self.provable_header(chain).is_some();
-        let found = match requested {
+        let found = match query {
             Query::Headers if is_current => Found::Headers,
             Query::Entry(key) if is_current => prove_entry(chain.state(), &key, reads_slices),
             Query::Headers | Query::Entry(_) => Found::Nothing(Unavailable::Behind),
@@ -244,7 +249,7 @@ impl ProofCache {
                 Err(reason) => Found::Nothing(reason),
             },
         };
-        Response { subject: requested, trail: header_chain, found }
+        Response { query, header_chain, found }
     }
 }
 

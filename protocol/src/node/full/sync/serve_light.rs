@@ -63,23 +63,23 @@ impl Node {
         }
     }
 
-    pub(crate) fn serve_query(&mut self, link: LinkId, query: Request) {
+    pub(crate) fn serve_query(&mut self, link: LinkId, request: Request) {
         // Responses may skip headers, which would hide that the light node's block was abandoned.
         // After a restore, it is therefore first sent the block that should follow its own.
         let tip = self.consensus.finalized();
         let needs_next_block = !self.sync.is_light_link(link)
             && is_jump(View(tip.height.0), tip.view)
-            && (Height(1)..tip.height).contains(&query.above);
+            && (Height(1)..tip.height).contains(&request.above);
         self.add_client(link);
         if needs_next_block {
-            self.actions.push(Action::Load { key: RecordKey::Block(query.above.next()) });
+            self.actions.push(Action::Load { key: RecordKey::Block(request.above.next()) });
         }
         if needs_next_block || self.sync.clients.has_deferred(link) {
-            return self.sync.clients.defer(link, query);
+            return self.sync.clients.defer(link, request);
         }
-        self.sync.subscribers.note_height(link, query.above);
+        self.sync.subscribers.note_height(link, request.above);
         let reads_slices = self.sync.snapshots.reads_slices(link);
-        let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
+        let answer = self.sync.proofs.answer(&self.chain, request, reads_slices);
         #[cfg(feature = "simulation")]
         let answer = match answer.found {
             // Receipts are verified with real signatures only.
@@ -92,8 +92,8 @@ impl Node {
             self.charge_bytes(link, WHOLE_BUCKET_BYTES);
         }
         if !self.respond(link, &Packet::Light(answer)) {
-            let (requested, found) = (query.subject, Found::Nothing(Unavailable::TooLarge));
-            self.unicast(link, &Packet::Light(Response { subject: requested, trail: None, found }));
+            let (query, found) = (request.query, Found::Nothing(Unavailable::TooLarge));
+            self.unicast(link, &Packet::Light(Response { query, header_chain: None, found }));
         }
     }
 
@@ -278,7 +278,7 @@ impl Node {
     }
 
     fn send_status(&mut self, link: LinkId, id: TransactionId, status: SubmitStatus) {
-        self.unicast(link, &Packet::Reaction { id, reaction: status });
+        self.unicast(link, &Packet::Reaction { id, status });
     }
 }
 
@@ -290,10 +290,10 @@ fn reject_reason(refusal: CommandError) -> Option<RejectReason> {
         CommandError::TooManyTables => Some(RejectReason::TooManyTables),
         CommandError::NotAtTable
         | CommandError::TooMuchTalk
-        | CommandError::TooManyLetters
+        | CommandError::TooManyDirectMessages
         | CommandError::ToOneself
-        | CommandError::NoRotation(_)
-        | CommandError::NotAuthentic
+        | CommandError::Rotation(_)
+        | CommandError::Authentication
         | CommandError::Muted
         | CommandError::Halted => None,
     }

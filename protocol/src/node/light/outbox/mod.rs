@@ -322,7 +322,7 @@ impl Outbox {
                 | StateKey::Generation
                 | StateKey::DiceKey(..)
                 | StateKey::Deal(..)
-                | StateKey::Council
+                | StateKey::Reconfiguration
                 | StateKey::Proposal(_)
                 | StateKey::NextGeneration
                 | StateKey::EmptyAccounts

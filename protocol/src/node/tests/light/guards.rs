@@ -49,9 +49,9 @@ fn invalid_proof_of_inclusion_is_a_fault_unless_a_sole_validator_may_have_been_r
         let (id, height) = (signed.id(), net.light(LIGHT).follower().height());
         net.submit_light(Command::Submit(signed));
         // It claims that the transaction is the only entry of the block.
-        let reaction = SubmitStatus::Final { height, proof: decode(&[0, 1, 0], 3).unwrap() };
+        let status = SubmitStatus::Final { height, proof: decode(&[0, 1, 0], 3).unwrap() };
         let link = net.hosts[peer].links[&LIGHT];
-        net.node_mut(peer).unicast(link, &Packet::Reaction { id, reaction });
+        net.node_mut(peer).unicast(link, &Packet::Reaction { id, status });
         net.deliver(peer, Event::Tick);
         net.run_for(SECOND / 50);
         assert_eq!(faults_seen_by(&net, LIGHT), faults);

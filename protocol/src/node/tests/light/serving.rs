@@ -77,7 +77,7 @@ impl Client {
     fn submit(&mut self, net: &mut Network, signed: &SignedTransaction) -> Vec<SubmitStatus> {
         let responses = self.exchange(net, Packet::Transaction(signed.clone()).encode());
         let statuses = responses.iter().filter_map(|message| match Packet::decode(message) {
-            Ok(Packet::Reaction { reaction, .. }) => Some(reaction),
+            Ok(Packet::Reaction { status, .. }) => Some(status),
             _ => None,
         });
         statuses.collect()
@@ -108,7 +108,7 @@ fn with_light_client() -> (Network, Client) {
     let mut net = with_node(0);
     net.await_dice_key();
     let mut client = Client::connect(&mut net, LIGHT, 0);
-    let request = Request { above: Height(0), subject: Query::Headers };
+    let request = Request { above: Height(0), query: Query::Headers };
     client.exchange(&mut net, Packet::AskLight(request).encode());
     (net, client)
 }
@@ -159,7 +159,7 @@ fn queries_do_not_overtake_the_block_that_reveals_a_restore() {
     let mut client = Client::connect(&mut net, LIGHT, 0);
     // Both arrive before the block is loaded.
     for _ in 0..2 {
-        let request = Request { above: Height(1), subject: Query::Headers };
+        let request = Request { above: Height(1), query: Query::Headers };
         net.node_mut(0).serve_query(client.link, request);
     }
     net.deliver(0, Event::Tick);

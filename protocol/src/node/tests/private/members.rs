@@ -89,7 +89,7 @@ fn without_history_an_exclusion_is_refused_until_the_accounts_are_traced() {
     net.deliver(0, Event::SnapshotWanted);
     net.fund(0, HONEST, 1);
     net.restart_validator();
-    assert_eq!(net.rotate(0, &[CHEAT]), Err(CommandError::NoRotation(RotationError::Unsound)));
+    assert_eq!(net.rotate(0, &[CHEAT]), Err(CommandError::Rotation(RotationError::Unsound)));
 
     let mut sponsors =
         Sponsors::starting_at(Height(0), crate::chain::Chain::new(&net.genesis).state());

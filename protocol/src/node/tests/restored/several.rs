@@ -259,7 +259,8 @@ fn offers_that_climb_towards_an_honest_one_do_not_stop_finality() {
         target = target.max(View(node.consensus.view().0 + 2));
         let keypair = &net.hosts[3].keypair;
         let offer = ViewResponse::offer(author, keypair, &context, node.header().view, target);
-        (0..2).for_each(|index| send_message(&mut net, index, Message::Testimony(offer)));
+        (0..2)
+            .for_each(|index| send_message(&mut net, index, Message::BroadcastViewResponse(offer)));
         net.run_for(SECOND / 500);
     }
     assert!(net.done(HOST, id).is_some());

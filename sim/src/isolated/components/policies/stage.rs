@@ -148,7 +148,13 @@ impl Stage {
         for (index, member) in (0..).map(ValidatorIndex).zip(self.validators()) {
             if member != self.own {
                 let key = &self.members[member].keypair;
-                self.tell(Message::Answer(response_to(&request, index, key, &context, View(0))))?;
+                self.tell(Message::ViewResponse(response_to(
+                    &request,
+                    index,
+                    key,
+                    &context,
+                    View(0),
+                )))?;
             }
         }
         Ok(())
@@ -262,7 +268,7 @@ impl Stage {
                 | Packet::InEpoch { agreement: Agreement::Consensus(message), .. } => match message
                 {
                     Message::Vote(vote) => self.votes.push(vote.statement),
-                    Message::Inquiry(request) => self.view_request = Some(request),
+                    Message::ViewRequest(request) => self.view_request = Some(request),
                     Message::Proposal(proposal) => self.proposed.push(proposal.block),
                     _ => {}
                 },

@@ -49,7 +49,7 @@ pub(crate) fn test(rng: &mut Rng) -> Result<()> {
     stage.generate(&Deviations::spoilt(dealer, victim))?;
     let link = stage.rig.join(rng)?;
     let request =
-        Packet::AskLight(Request { above: stage.tip().height, subject: Query::Entry(TABLE_KEY) });
+        Packet::AskLight(Request { above: stage.tip().height, query: Query::Entry(TABLE_KEY) });
     let stale = serve(&mut stage, link, request.encode())?.pop().context("no proof of absence")?;
     let roll = stage.withheld_roll(victim)?;
     let coin = stage.coin(&roll)?;
@@ -166,7 +166,7 @@ impl Test {
             return Some(PushMessage::Push(push).encode());
         }
         let Ok(Packet::Light(response)) = Packet::decode(honest) else { return None };
-        match response.subject {
+        match response.query {
             Query::Receipt { .. } => {
                 let found = Found::Receipt(self.void.clone().into());
                 Some(Packet::Light(Response { found, ..response }).encode())
@@ -187,7 +187,7 @@ fn serve(stage: &mut Stage, link: LinkId, request: Bytes) -> Result<Vec<Bytes>> 
 /// Returns the height of each receipt that a light node has reported.
 fn accepted(light: &mut Rig<LightNode>) -> Vec<Height> {
     let answers = light.reports.drain(..).filter_map(|it| match it {
-        LightOutput::Answer { answer, .. } => answer.ok(),
+        LightOutput::Response { answer, .. } => answer.ok(),
         _ => None,
     });
     let pushed = std::iter::from_fn(|| light.machine.poll_update()).map(|(_, proven)| proven);

@@ -49,8 +49,8 @@ impl Test<'_> {
     fn poll(&mut self, what: &str, millis: u64) -> Result<()> {
         let link = self.link;
         expect(&mut self.rig, what, 0..=millis, |rig| asks(rig, link, Query::Headers))?;
-        let trail = Some(self.headers()?);
-        let response = Response { subject: Query::Headers, trail, found: Found::Headers };
+        let header_chain = Some(self.headers()?);
+        let response = Response { query: Query::Headers, header_chain, found: Found::Headers };
         self.rig.unicast(link, &Packet::Light(response))
     }
 
@@ -59,11 +59,11 @@ impl Test<'_> {
         let Self { script, rig, link } = self;
         let command = Command::Operate(script.members[0].payment(1));
         rig.call(|node, now| node.submit(now, command))??;
-        let subject = Query::Entry(StateKey::Account(script.members[OWN].peer()));
+        let query = Query::Entry(StateKey::Account(script.members[OWN].peer()));
         for millis in [0, 1_000, 1_000] {
-            expect(rig, "a query's retry", exactly(millis), |rig| asks(rig, *link, subject))?;
+            expect(rig, "a query's retry", exactly(millis), |rig| asks(rig, *link, query))?;
             let found = Found::Nothing(Unavailable::Unknown);
-            rig.unicast(*link, &Packet::Light(Response { subject, trail: None, found }))?;
+            rig.unicast(*link, &Packet::Light(Response { query, header_chain: None, found }))?;
         }
         expect(rig, "the failure of an unsigned command", exactly(18_000), has_result)
     }
@@ -84,7 +84,7 @@ impl Test<'_> {
         self.rig.connect(&self.script.members[2])?;
         let id = self.submit()?;
         let reason = Reason::of(&RejectReason::Rejected(Rejection::NothingToTransfer));
-        let refusal = Packet::Reaction { id, reaction: SubmitStatus::Refused(reason) };
+        let refusal = Packet::Reaction { id, status: SubmitStatus::Refused(reason) };
         self.rig.unicast(self.link, &refusal)?;
         expect(&mut self.rig, "an unconfirmed refusal", exactly(2_000 + 2_000), has_result)?;
         self.submit()?;
@@ -92,7 +92,7 @@ impl Test<'_> {
     }
 
     fn subscription(&mut self) -> Result<()> {
-        let trail = self.headers()?;
+        let header_chain = self.headers()?;
         let link = self.link;
         let rig = &mut self.rig;
         let keys = List::new(vec![StateKey::Meta])?;
@@ -104,8 +104,13 @@ impl Test<'_> {
             rig.received(link).iter().any(is_it)
         };
         expect(rig, "a subscription", exactly(0), subscribes)?;
-        let push =
-            Push { id: 1, sequence: 1, trail, entries: List::default(), receipts: List::default() };
+        let push = Push {
+            id: 1,
+            sequence: 1,
+            header_chain,
+            entries: List::default(),
+            receipts: List::default(),
+        };
         rig.send(link, &Wire::Payload(PushMessage::Push(push.into()).encode()))?;
         expect(rig, "a subscription after a lost push", exactly(1_000), subscribes)?;
         expect(rig, "a subscription without pushes", exactly(15_000), subscribes)
@@ -126,7 +131,7 @@ impl Test<'_> {
 }
 
 fn asks(rig: &mut Rig<LightNode>, link: LinkId, query: Query) -> bool {
-    rig.packets(link).iter().any(|it| matches!(it, Packet::AskLight(it) if it.subject == query))
+    rig.packets(link).iter().any(|it| matches!(it, Packet::AskLight(it) if it.query == query))
 }
 
 fn has_result(rig: &mut Rig<LightNode>) -> bool {
