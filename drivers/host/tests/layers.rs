@@ -136,18 +136,17 @@ fn comments_literals_and_tests_are_ignored() {
         const TEXT: &str = "crate::high::B";
         #[cfg(test)] mod tests { use crate::high::C; }
         #[cfg(test)] fn helper(_: crate::high::D) {}
-        pub use crate::compat::Deprecated;
-        use crate::compat::E;
+        pub use crate::high::E;
         #[cfg(feature = "simulation")] use crate::{high::{F, G as _}, low::H};
         mod inner { struct It<'a>(&'a super::super::high::I); }
         fn f() { assert!(matches!(0, crate::high::J), "crate::high::K"); }
     "#;
-    let root = "//! # Layers\n//! ```text\n//! compat\n//! high\n//! low\n//! ```
-                mod compat {} mod high; mod low; #[cfg(test)] mod absent;";
+    let root = "//! # Layers\n//! ```text\n//! high\n//! low\n//! ```
+                mod high; mod low; #[cfg(test)] mod absent;";
     let src = write(&[("lib.rs", root), ("high/mod.rs", "use crate::low::Fine;"), ("low.rs", low)]);
     let tree = Tree::of_core(src.path());
     let expected = [
-        "low uses compat::E",
+        "low uses high::E",
         "low uses high::F",
         "low uses high::G",
         "low uses high::J",
@@ -244,7 +243,6 @@ struct Struct {
 struct Use {
     from: Vec<String>,
     to: Vec<String>,
-    is_reexport: bool,
 }
 
 /// A crate's modules, structs and internal references. All paths start at the crate root.
@@ -267,21 +265,16 @@ struct Tree {
 impl Tree {
     fn of_core(src: &Path) -> Self {
         let mut tree = Self::parse(src, "protocol");
-        tree.uses.retain(|path| match path.to.first().map(String::as_str) {
-            // A deprecated item keeps its released path by a re-export from the top layer.
-            Some("compat") => !path.is_reexport,
-            // Only test models can use the kit, because other builds do not have it.
-            Some("testing") => false,
-            _ => true,
-        });
+        // Only test models can use the kit, because other builds do not have it.
+        tree.uses.retain(|path| path.to.first().is_none_or(|module| module != "testing"));
         tree
     }
 
     fn of_driver(src: &Path, name: &str) -> Self {
         let mut tree = Self::parse(src, name);
-        for Use { from, to, is_reexport } in std::mem::take(&mut tree.uses) {
+        for Use { from, to } in std::mem::take(&mut tree.uses) {
             for to in tree.resolve(to) {
-                tree.uses.push(Use { from: from.clone(), to, is_reexport });
+                tree.uses.push(Use { from: from.clone(), to });
             }
         }
         tree
@@ -393,7 +386,7 @@ impl Tree {
     }
 
     /// Records a path if it starts with `crate`, `self`, `super` or the crate's name.
-    fn add(&mut self, segments: &[String], is_reexport: bool) {
+    fn add(&mut self, segments: &[String]) {
         let roots = ["crate", "self", "super", &self.name];
         if !segments.first().is_some_and(|first| roots.contains(&first.as_str())) {
             return;
@@ -407,27 +400,24 @@ impl Tree {
                 _ => to.push(segment.clone()),
             }
         }
-        self.uses.push(Use { from: self.current.clone(), to, is_reexport });
+        self.uses.push(Use { from: self.current.clone(), to });
     }
 
-    fn add_use(&mut self, mut path: Vec<String>, tree: &UseTree, is_public: bool) {
+    fn add_use(&mut self, mut path: Vec<String>, tree: &UseTree) {
         let (last, name) = match tree {
             UseTree::Path(it) => {
                 path.push(it.ident.to_string());
-                return self.add_use(path, &it.tree, is_public);
+                return self.add_use(path, &it.tree);
             }
             UseTree::Group(it) => {
-                return it
-                    .items
-                    .iter()
-                    .for_each(|tree| self.add_use(path.clone(), tree, is_public));
+                return it.items.iter().for_each(|tree| self.add_use(path.clone(), tree));
             }
             UseTree::Name(it) => (it.ident.to_string(), it.ident.to_string()),
             UseTree::Rename(it) => (it.ident.to_string(), it.rename.to_string()),
             UseTree::Glob(_) => ("*".into(), "*".into()),
         };
         path.push(last);
-        self.add(&path, is_public);
+        self.add(&path);
         let source = path.into_iter().find(|segment| segment != "self" && segment != "crate");
         let Some(source) = source else { return };
         if self.current.is_empty() {
@@ -469,7 +459,7 @@ impl Visit<'_> for Tree {
 
     fn visit_item_use(&mut self, item: &syn::ItemUse) {
         if !item.attrs.iter().any(is_test_only) {
-            self.add_use(Vec::new(), &item.tree, matches!(item.vis, Visibility::Public(_)));
+            self.add_use(Vec::new(), &item.tree);
         }
     }
 
@@ -485,7 +475,7 @@ impl Visit<'_> for Tree {
     }
 
     fn visit_path(&mut self, path: &syn::Path) {
-        self.add(&path.segments.iter().map(|it| it.ident.to_string()).collect::<Vec<_>>(), false);
+        self.add(&path.segments.iter().map(|it| it.ident.to_string()).collect::<Vec<_>>());
         visit::visit_path(self, path);
     }
 
@@ -500,7 +490,7 @@ impl Visit<'_> for Tree {
                 }
                 TokenTree::Ident(ident) => {
                     if colons != 2 {
-                        self.add(&std::mem::take(&mut path), false);
+                        self.add(&std::mem::take(&mut path));
                     }
                     path.push(ident.to_string());
                 }
@@ -509,6 +499,6 @@ impl Visit<'_> for Tree {
             }
             colons = 0;
         }
-        self.add(&path, false);
+        self.add(&path);
     }
 }
