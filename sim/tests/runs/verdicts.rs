@@ -30,7 +30,7 @@ fn cases(shell: &Shell, file: &str) -> Vec<String> {
     cases
 }
 
-/// Rewrites a file of JSON values without the keys that 0.4.0 did not write.
+/// Rewrites a file of JSON values as it was stored by 0.4.0.
 fn downgrade(shell: &Shell, file: &str) {
     let text = shell.read(file);
     let lines = serde_json::Deserializer::from_str(&text).into_iter::<Value>().map(|value| {

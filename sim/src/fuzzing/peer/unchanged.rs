@@ -58,7 +58,7 @@ const EXCEPTIONS: [(&[&str], &[&str]); 9] = [
         &["Night"],
         &["nights.links", "sync.nights.links", "outbox.peers.capabilities", "sync.capabilities"],
     ),
-    // Any part in response to the probe for capabilities shows an older release.
+    // Any part in response to the probe for capabilities shows that the peer has none.
     (&["Part"], &["outbox.peers.capabilities", "sync.capabilities"]),
     // A light node asks or subscribes again.
     (

@@ -238,7 +238,7 @@ impl Test {
                     match packet {
                         Packet::Transaction(signed) => self.offered[at].push(signed),
                         Packet::AskLight(request) => self.answer(link, request)?,
-                        // The neighbours are of release 0.6.0, and list no capabilities.
+                        // The neighbours list no capabilities.
                         Packet::AskPart { block, .. } if self.rig.closed(link).is_none() => {
                             self.rig
                                 .unicast(link, &Packet::Part { block, answer: PartAnswer::Gone })?;

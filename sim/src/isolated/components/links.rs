@@ -115,7 +115,7 @@ fn queues(rng: &mut Rng) -> Result<()> {
 /// but only for a neighbour that reads batches, and a malformed one ends its batch.
 fn batches(rng: &mut Rng) -> Result<()> {
     let (mut rig, new) = linked(Config::default(), rng)?;
-    let old = rig.join(rng)?;
+    let plain = rig.join(rng)?;
     rig.send(new, &Wire::Graft(vec![READS_BATCHES]))?;
     let body = |mark| Bytes::from(vec![mark; 140]);
     let sent: Vec<Wire> = (0..20 + rng.below(100) as u8).map(|it| Wire::gossip(body(it))).collect();
@@ -123,7 +123,7 @@ fn batches(rng: &mut Rng) -> Result<()> {
         let (lane, attempt, serial) = (Lane::Transactions, Attempt(0), None);
         rig.input(Input::Broadcast { lane, author: None, serial, attempt, message, from: None })?;
     }
-    ensure!(rig.received(old) == sent, "an older release does not get each transaction at once");
+    ensure!(rig.received(plain) == sent, "a peer without batches gets a transaction late");
     rig.wait_ms(4)?;
     let (frames, mut unpacked) = (rig.received(new), Vec::new());
     ensure!(frames.len() <= 12, "{} transactions take {} frames", sent.len(), frames.len());

@@ -14,7 +14,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let config = Config { exchanges_contacts: false, ..Config::default() };
     let (mut rig, peers) = (Rig::of_mesh(config, rng), Identity::many(4, rng));
     let links = peers.iter().map(|peer| rig.connect(peer)).collect::<Result<Vec<_>>>()?;
-    let [released, replaced, late, loaded] = links[..] else { unreachable!("four peers") };
+    let [quiet, replaced, late, loaded] = links[..] else { unreachable!("four peers") };
     rig.wait_ms(1_000 + rng.below(5_000))?;
     for link in [replaced, late, loaded] {
         rig.send(link, &Wire::Announce(Vec::new()))?;
@@ -32,7 +32,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     rig.wait_ms(15_000)?;
     rig.connect(&peers[3])?;
     same("a link that is busy, not silent", rig.closed(loaded), Some(CloseReason::Duplicate))?;
-    for (link, what) in [(released, "an older release"), (late, "a late peer")] {
+    for (link, what) in [(quiet, "a peer that never acknowledges"), (late, "a late peer")] {
         ensure!(rig.closed(link).is_none(), "the link to {what} is closed");
     }
     acknowledgements(&mut rig, fresh)

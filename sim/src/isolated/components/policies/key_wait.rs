@@ -179,7 +179,7 @@ impl Test {
                 self.links.clear();
             }
             2 => {
-                // Validators of an older release finalize an early roll.
+                // Other validators finalize an early roll.
                 self.stage.execute(self.shooter, self.roll())?;
                 self.has_rolled = true;
                 self.table = self.stage.table_with_bet(self.shooter, self.shooter, Bet::Pass)?;
