@@ -398,7 +398,7 @@ impl ProposalView {
     ) -> Self {
         let Proposal { change, approvals, made } = proposal;
         let join: Vec<PeerId> = change.join.iter().map(|card| card.address.peer).collect();
-        let (missing, unapproved) = reconfiguration.lacks_with(proposal, state.generation());
+        let (missing, unapproved) = reconfiguration.lacks(proposal, state.generation());
         let called = |peers: &[PeerId]| {
             list(&peers.iter().map(|peer| names.called(peer)).collect::<Vec<_>>())
         };

@@ -186,15 +186,9 @@ impl Reconfiguration {
             && self.after(change).is_ok_and(|cards| (fewest..count).contains(&cards.len()))
     }
 
-    /// The approvals that a proposal lacks while no roll is stranded: a number of validators, and a
-    /// list of joiners.
-    pub fn lacks(&self, proposal: &Proposal) -> (usize, Vec<PeerId>) {
-        self.lacks_with(proposal, None)
-    }
-
-    /// Like [`lacks`](Self::lacks), given the `generation` of this epoch's dice key, which shows
-    /// whether a roll is stranded.
-    pub fn lacks_with(
+    /// The approvals that a proposal lacks: a number of validators, and a list of joiners. The
+    /// `generation` of this epoch's dice key shows whether a roll is stranded; `None` assumes not.
+    pub fn lacks(
         &self,
         proposal: &Proposal,
         generation: Option<&Generation>,
@@ -341,7 +335,8 @@ impl Execution<'_> {
         approver: &PeerId,
     ) -> bool {
         let Some(preparing) = &reconfiguration.preparing else { return false };
-        let is_approved = |proposal: &Proposal| reconfiguration.lacks(proposal) == (0, Vec::new());
+        let is_approved =
+            |proposal: &Proposal| reconfiguration.lacks(proposal, None) == (0, Vec::new());
         if !is_approved(proposal) || preparing.change == proposal.change.hash() {
             return false;
         }
@@ -360,7 +355,7 @@ impl Execution<'_> {
     fn set_proposal(&mut self, proposer: PeerId, proposal: Proposal) {
         let mut reconfiguration =
             self.writes.reconfiguration().expect("checked by the caller").clone();
-        let (lacking, silent) = reconfiguration.lacks_with(&proposal, self.writes.generation());
+        let (lacking, silent) = reconfiguration.lacks(&proposal, self.writes.generation());
         let (change, rules) = (proposal.change.hash(), proposal.change.rules);
         let cards = reconfiguration.after(&proposal.change).expect("checked when it was proposed");
         self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(proposal)));

@@ -249,7 +249,7 @@ impl<'a> Applications<'a> {
     pub fn progress(&self) -> String {
         let Some(reconfiguration) = self.state.reconfiguration() else { return String::new() };
         let names = Names::of(self.state);
-        let best = self.adding_self().min_by_key(|(_, it)| reconfiguration.lacks(it).0);
+        let best = self.adding_self().min_by_key(|(_, it)| reconfiguration.lacks(it, None).0);
         let all = reconfiguration.cards.len();
         let (missing, command) = match best {
             None => {
@@ -264,7 +264,7 @@ impl<'a> Applications<'a> {
                     by.short()
                 );
             }
-            Some((by, it)) => match reconfiguration.lacks(it) {
+            Some((by, it)) => match reconfiguration.lacks(it, None) {
                 (0, silent) => {
                     let silent: Vec<_> = silent.iter().map(|peer| names.called(peer)).collect();
                     let silent = list(&silent);

@@ -175,7 +175,7 @@ impl Epochs {
         if let Some(preparing) = preparing.filter(|_| reconfiguration.rules >= rules::HOSTED) {
             let mut others = state.proposals().filter(|it| it.1.change.hash() != preparing.change);
             assert!(
-                others.all(|(_, it)| reconfiguration.lacks(it) != (0, vec![])),
+                others.all(|(_, it)| reconfiguration.lacks(it, None) != (0, vec![])),
                 "none can be revived"
             );
         }
