@@ -106,15 +106,15 @@ pub struct GameView {
     /// The night's goal, limit and break. A node has them from the host's signed record.
     #[cfg(feature = "std")]
     #[serde(default)]
-    pub plan: Option<crate::night::NightPlan>,
+    pub plan: Option<bitcraps_protocol::night::NightPlan>,
     /// This node's verdict on tonight's scores, if it has the host's signed record of a tournament.
     #[cfg(feature = "std")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub score_check: Option<crate::night::Check>,
+    pub score_check: Option<bitcraps_protocol::night::Check>,
     /// An award for each player of a finished tournament, from the rolls that this node has checked.
     #[cfg(feature = "std")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub awards: Vec<crate::night::Award>,
+    pub awards: Vec<bitcraps_protocol::night::Award>,
 }
 
 /// A game's group invitation.

@@ -36,7 +36,7 @@ pub mod key_copy;
 mod life;
 pub mod link;
 pub mod names;
-pub mod night;
+mod night;
 mod odds;
 mod outcome;
 #[cfg(feature = "std")]

@@ -5,13 +5,9 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use bitcraps_protocol::identity::PeerId;
-pub use bitcraps_protocol::night::{
-    Alarm, Award, AwardKind, BACK, BREAK, Change, ChangeKind, Check, Claim, Hold, HoldKind,
-    NextBreak, NightGoal, NightPlan, REMATCH, RebuyLimit, Score, Tournament,
-};
-#[doc(hidden)]
-pub use bitcraps_protocol::night::{NightResults, NightView, counted, is_request};
-use bitcraps_protocol::night::{Row, standings};
+use bitcraps_protocol::night::{NightResults, Row, standings};
+#[cfg(feature = "std")]
+use bitcraps_protocol::night::{NightView, Tournament};
 
 use crate::{GameView, PersonView, RankView, StandingsView};
 

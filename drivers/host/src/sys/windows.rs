@@ -4,9 +4,6 @@ use std::{panic, thread};
 
 use winsafe::{HPROCESS, co};
 
-#[doc(hidden)]
-pub use bitcraps_store::access::replaceable;
-
 /// The stack size of a main thread on Linux and macOS. On Windows it is 1 MiB.
 const MAIN_STACK_BYTES: usize = 8 * 1024 * 1024;
 

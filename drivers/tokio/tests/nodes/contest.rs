@@ -4,9 +4,9 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use bitcraps_api::night::{BREAK, HoldKind, NightView};
 use bitcraps_api::{GameView, OperationRequest};
 use bitcraps_host::api::night_records;
+use bitcraps_protocol::night::{BREAK, HoldKind, NightView};
 use bitcraps_store::data_dir::DataDir;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;

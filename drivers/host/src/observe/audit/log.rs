@@ -10,7 +10,7 @@ use bitcraps_store::{access, files};
 
 use super::line::{self, Entry};
 use super::verify::Reader;
-use super::{AuditError, DIRECTORY, Event, LINE_BYTES, failed, log_files};
+use super::{AUDIT_DIRECTORY, AuditError, Event, LINE_BYTES, failed, log_files};
 
 /// The file size at which the log is rotated.
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
@@ -39,7 +39,7 @@ impl Log {
         keypair: Keypair,
         network: NetworkId,
     ) -> Result<Self, AuditError> {
-        let directory = data_dir.join(DIRECTORY);
+        let directory = data_dir.join(AUDIT_DIRECTORY);
         let End { path, bytes, number, previous, empty } =
             End::find(data_dir, keypair.peer(), network)?;
         files::create_subdirectory(&directory).map_err(failed(&directory))?;
@@ -113,7 +113,7 @@ impl End {
         peer: PeerId,
         network: NetworkId,
     ) -> Result<Self, AuditError> {
-        let directory = data_dir.join(DIRECTORY);
+        let directory = data_dir.join(AUDIT_DIRECTORY);
         access::directory(&directory).map_err(failed(&directory))?;
         let mut empty = Vec::new();
         for path in log_files(&directory)?.into_iter().rev() {

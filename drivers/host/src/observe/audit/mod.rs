@@ -20,7 +20,7 @@ use std::sync::mpsc::TrySendError;
 use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId};
 
 pub use auditor::{Auditor, Waiting};
-pub use bitcraps_store::data_dir::AUDIT_DIRECTORY as DIRECTORY;
+use bitcraps_store::data_dir::AUDIT_DIRECTORY;
 pub use event::Event;
 pub use line::Entry;
 pub use verify::verify;
@@ -65,7 +65,7 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> AuditError + use<> {
 
 /// The port of the most recent logged start that accepted peers. Signatures are not verified.
 pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
-    let paths = log_files(&data_dir.join(DIRECTORY)).ok()?;
+    let paths = log_files(&data_dir.join(AUDIT_DIRECTORY)).ok()?;
     let port = |text: &str| {
         let Event::Started { listen, .. } = line::Signed::parse(text).ok()?.entry.event else {
             return None;
@@ -171,7 +171,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 3);
         for name in ["._00000000000000000000.log", "00000000000000000000 (1).log", "notes.log"] {
-            fs::write(directory.path().join(DIRECTORY).join(name), "\0\u{5}Mac OS X\n").unwrap();
+            fs::write(directory.path().join(AUDIT_DIRECTORY).join(name), "\0\u{5}Mac OS X\n")
+                .unwrap();
         }
         written(directory.path(), 1);
         assert_eq!(read(directory.path()).unwrap(), (4, 0));
@@ -183,7 +184,7 @@ mod tests {
         assert_eq!(read(directory.path()).unwrap(), (0, 0));
         written(directory.path(), 7);
         written(directory.path(), 5);
-        assert!(log_files(&directory.path().join(DIRECTORY)).unwrap().len() > 2);
+        assert!(log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap().len() > 2);
         assert_eq!(read(directory.path()).unwrap(), (12, 0));
         let mut heights = Vec::new();
         verify(directory.path(), keypair().peer(), NETWORK, |entry, _| {
@@ -199,7 +200,7 @@ mod tests {
     fn changed_removed_or_reordered_lines_are_detected() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 3);
-        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let path = log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap().remove(0);
         let bytes = fs::read(&path).unwrap();
         for position in 0..bytes.len() {
             let mut changed = bytes.clone();
@@ -225,7 +226,7 @@ mod tests {
     fn partial_line_is_truncated_on_open() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 2);
-        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let path = log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap().remove(0);
         let bytes = fs::read(&path).unwrap();
         fs::write(&path, &bytes[..bytes.len() - 9]).unwrap();
         assert!(read(directory.path()).is_err());
@@ -261,7 +262,7 @@ mod tests {
     fn stray_zero_is_damage_and_drops_nothing() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 3);
-        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let path = log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap().remove(0);
         let mut bytes = fs::read(&path).unwrap();
         bytes[511] = 0;
         fs::write(&path, &bytes).unwrap();
@@ -273,7 +274,7 @@ mod tests {
     fn pruned_log_reports_its_first_entry() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 12);
-        let all = log_files(&directory.path().join(DIRECTORY)).unwrap();
+        let all = log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap();
         fs::remove_file(&all[0]).unwrap();
         let (count, first) = read(directory.path()).unwrap();
         assert!(first > 0 && first + count == 12);

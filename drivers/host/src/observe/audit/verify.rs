@@ -8,7 +8,7 @@ use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::wire::Hash;
 
 use super::line::{self, Entry, Signed};
-use super::{AuditError, DIRECTORY, LINE_BYTES, failed, log_files};
+use super::{AUDIT_DIRECTORY, AuditError, LINE_BYTES, failed, log_files};
 
 /// Verifies that `peer` wrote every line of the log in `data_dir`, in order, and passes each entry
 /// and its line to `visit`.
@@ -23,7 +23,7 @@ pub fn verify(
 ) -> Result<(u64, u64), AuditError> {
     let mut before: Option<Reader> = None;
     let (mut count, mut first) = (0, None);
-    for path in log_files(&data_dir.join(DIRECTORY))? {
+    for path in log_files(&data_dir.join(AUDIT_DIRECTORY))? {
         let mut reader = Reader::open(&path, peer, network)?;
         if let Some(before) = before.take() {
             (reader.next_number, reader.previous) = (before.next_number, before.previous);

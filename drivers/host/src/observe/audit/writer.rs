@@ -106,7 +106,7 @@ pub(crate) fn report(flushed: &Result<(), AuditError>, links: &Links) {
 mod tests {
     use std::fs;
 
-    use super::super::{DIRECTORY, verify};
+    use super::super::{AUDIT_DIRECTORY, verify};
     use super::*;
 
     fn event(height: u64) -> Event {
@@ -124,7 +124,7 @@ mod tests {
         writer.flush().unwrap();
         // The next line needs a new file, whose name is taken.
         writer.log.as_mut().unwrap().file_bytes = 1;
-        let obstacle = home.path().join(DIRECTORY).join(format!("{:020}.log", 1));
+        let obstacle = home.path().join(AUDIT_DIRECTORY).join(format!("{:020}.log", 1));
         fs::create_dir(&obstacle).unwrap();
         for height in [1, 2] {
             writer.hold(event(height));

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io, mem};
 
-use bitcraps_host::sys::windows::replaceable;
+use bitcraps_store::access::replaceable;
 use bitcraps_store::files;
 use data_encoding::HEXLOWER;
 use tokio::net::windows::named_pipe::{

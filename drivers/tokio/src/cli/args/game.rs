@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use bitcraps_api::night::Tournament;
+use bitcraps_protocol::night::Tournament;
 use clap::{Args, Subcommand};
 
 use super::{Change, any_chips};

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use bitcraps_api::night::Tournament;
+use bitcraps_protocol::night::Tournament;
 use bitcraps_protocol::night::director::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};
 use bitcraps_store::host_options::HostOption;
 use clap::parser::ValueSource;

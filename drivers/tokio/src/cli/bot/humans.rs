@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bitcraps_api::night::Tournament;
 use bitcraps_api::{SeatView, TableView};
+use bitcraps_protocol::night::Tournament;
 
 /// The human players at the bots' table. The default expects none.
 #[derive(Clone, Debug, Default)]

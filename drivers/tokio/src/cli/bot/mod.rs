@@ -6,10 +6,10 @@ pub(crate) mod humans;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use bitcraps_api::night::Tournament;
 use bitcraps_api::{Code, EventView, OperationRequest, TableView, TransactionState};
 use bitcraps_host::sys::clock::unix_ms;
 use bitcraps_protocol::craps::Bet;
+use bitcraps_protocol::night::Tournament;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::watch;

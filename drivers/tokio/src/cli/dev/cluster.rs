@@ -9,12 +9,12 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use bitcraps_api::night::counted;
 use bitcraps_host::config;
 use bitcraps_host::config::{DEFAULT_WEB, Overrides, Settings};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_protocol::night::counted;
 use bitcraps_protocol::wire::Text;
 use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, read_genesis, write_whole};

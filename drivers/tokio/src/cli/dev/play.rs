@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bitcraps_api::night::counted;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
 };
 use bitcraps_protocol::craps::Rules;
+use bitcraps_protocol::night::counted;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use futures_util::future::try_join_all;
 use tokio::sync::watch;

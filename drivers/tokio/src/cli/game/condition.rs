@@ -1,9 +1,9 @@
 //! The condition of a night: its rules, its players, whom the table waits for, and its link. The
 //! console, `game show`, `play`, `status` and `doctor` all describe a night with it.
 
-use bitcraps_api::night::{Check, Hold, HoldKind, counted};
 use bitcraps_api::{GameView, HostingView, TableView};
 use bitcraps_protocol::craps::Rules;
+use bitcraps_protocol::night::{Check, Hold, HoldKind, counted};
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 

@@ -1,7 +1,7 @@
 //! A night's plan as players see it: breaks, rests, the limit on re-buys, and who needs a seat.
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::{Hold, HoldKind, NightPlan};
+use bitcraps_protocol::night::{Hold, HoldKind, NightPlan};
 
 pub(crate) const NO_BREAKS: &str =
     "the host has turned breaks off; ask the host to pause the table";

@@ -1,7 +1,7 @@
 //! News of a night's progress for the host's console: the lobby, rounds, connections and breaks.
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::NightPlan;
+use bitcraps_protocol::night::NightPlan;
 
 use super::condition::{Condition, describe_hold};
 use super::plan::{HOW_TO_START, hold};

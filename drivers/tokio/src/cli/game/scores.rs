@@ -2,8 +2,8 @@
 //! the core.
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::Check;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::Check;
 
 const PLACE: &str = "on this computer";
 const UNRECORDED: &str = "The scores are the host's word: this computer has not checked them.";

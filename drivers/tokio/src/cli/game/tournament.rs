@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use bitcraps_api::night::{Tournament, counted};
 use bitcraps_api::{GameView, PlayerView, TableView};
 use bitcraps_protocol::craps::Bet;
+use bitcraps_protocol::night::{Tournament, counted};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::{Instant, sleep};
 

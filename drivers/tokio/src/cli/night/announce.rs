@@ -6,9 +6,9 @@ pub(crate) mod practice;
 
 use anyhow::ensure;
 use bitcraps_api::group::{GroupInvitationView, GroupRenewal, ShortCodeView};
-use bitcraps_api::night::NightPlan;
 use bitcraps_api::{CauseCode, Code, GameView, TrustView};
 use bitcraps_host::api::{HostLinkRequest, HostLinkView};
+use bitcraps_protocol::night::NightPlan;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio_node::runtime::Running;
 use serde::Serialize;

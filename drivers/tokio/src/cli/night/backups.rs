@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::counted;
 use bitcraps_host::config::Settings;
+use bitcraps_protocol::night::counted;
 use bitcraps_store::backup::location;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::rescue::is_game;

@@ -1,9 +1,9 @@
 //! Tells the host that a fast clock has left the game's time ahead.
 
-use bitcraps_api::night::counted;
 use bitcraps_host::api::Timeline;
 use bitcraps_host::runtime::Handle;
 use bitcraps_host::sys::clock::unix_ms;
+use bitcraps_protocol::night::counted;
 
 use crate::cli::output::aside;
 

@@ -1,7 +1,7 @@
 //! A table's chat as people see it: with a mark for the host, and without the requests to its program.
 
 use bitcraps_api::LineView;
-use bitcraps_api::night::is_request;
+use bitcraps_protocol::night::is_request;
 
 use super::plain;
 

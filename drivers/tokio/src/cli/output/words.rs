@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
-use bitcraps_api::night::counted;
 use bitcraps_api::{
     DiceView, GatewayView, MarkView, Path, PeerView, PluginView, RouteView, SeatView, StatusView,
     TableSummary, TableView, TransactionState, TransactionView,
 };
+use bitcraps_protocol::night::counted;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 

@@ -20,8 +20,8 @@ mod theme;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use bitcraps_api::night::REMATCH;
 use bitcraps_api::{CauseCode, ChatRequest, TableSummary};
+use bitcraps_protocol::night::REMATCH;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;

@@ -11,7 +11,6 @@ mod successor;
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_api::night::counted;
 use bitcraps_api::{ApplicationStage, ChangeRequest, ChangesView, ProposalStage, StatusView};
 use bitcraps_host::api::NewKeyRequest;
 use bitcraps_protocol::beacon::generation::MEMBERS;
@@ -19,6 +18,7 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
+use bitcraps_protocol::night::counted;
 use bitcraps_protocol::wire::Text;
 use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;

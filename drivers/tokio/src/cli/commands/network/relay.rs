@@ -1,9 +1,9 @@
 //! `relay`: forwards a network's messages until it receives a signal.
 
-use bitcraps_api::night::counted;
 use bitcraps_api::ticket::{RoutedTicket, Ticket};
 use bitcraps_host::config::{Settings, Source};
 use bitcraps_host::net::tcp::Limits;
+use bitcraps_protocol::night::counted;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio_node::runtime::Running;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_api::night::{BACK, BREAK};
 use bitcraps_api::{CauseCode, ChatRequest};
+use bitcraps_protocol::night::{BACK, BREAK};
 use tokio::time::{Instant, sleep};
 
 use crate::cli::args::game::Break;

@@ -135,8 +135,8 @@ pub(crate) fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_api::night::{NightResults, NightView};
     use bitcraps_protocol::identity::PeerId;
+    use bitcraps_protocol::night::{NightResults, NightView};
     use serde_json::json;
 
     use super::*;

@@ -1,9 +1,9 @@
 //! Standings from the journal: those of earlier nights, and those of a node that is not running.
 
 use bitcraps_api::names::Directory;
-use bitcraps_api::night::NightResults;
 use bitcraps_api::{GameView, RankView, StandingsView};
 use bitcraps_host::launch::successor::last_final;
+use bitcraps_protocol::night::NightResults;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::history::{LastFinal, night_starts};

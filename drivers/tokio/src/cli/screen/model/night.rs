@@ -3,9 +3,9 @@
 
 use std::time::Instant;
 
-use bitcraps_api::night::{BACK, BREAK};
 use bitcraps_api::{GameView, OperationRequest};
 use bitcraps_host::api::NightRequest;
+use bitcraps_protocol::night::{BACK, BREAK};
 use crossterm::event::KeyCode;
 
 use super::autoplay::Autoplay;

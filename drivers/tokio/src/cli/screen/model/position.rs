@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::Tournament;
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::Tournament;
 
 use super::Game;
 use crate::cli::game::tournament;

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bitcraps_api::night::REMATCH;
 use bitcraps_api::{GameView, OperationRequest};
 use bitcraps_protocol::craps::Bet;
+use bitcraps_protocol::night::REMATCH;
 use clap::{CommandFactory as _, Subcommand as _};
 use tokio::time::sleep;
 

@@ -1,9 +1,9 @@
 //! Re-buys, standings and the owner's tools.
 
-use bitcraps_api::night::{NightGoal, NightPlan, NightResults};
 use bitcraps_api::{GameView, HostingView, OperationRequest};
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::night::{NightGoal, NightPlan, NightResults};
 use crossterm::event::KeyCode;
 use serde_json::{Value, json};
 

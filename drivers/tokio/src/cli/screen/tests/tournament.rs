@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use bitcraps_api::night::{Hold, HoldKind, NightPlan, NightResults};
 use bitcraps_api::{GameView, HostingView, OperationRequest};
+use bitcraps_protocol::night::{Hold, HoldKind, NightPlan, NightResults};
 use serde_json::{Value, json};
 
 use super::night::{CLEO, game, picture, sent, show};

@@ -4,10 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_api::explain::{anchor, is_dealt};
-use bitcraps_api::night::{Check, counted};
 use bitcraps_api::{FailedView, TrustView, parse_peer};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::night::{NightProof, ProofError, Report, Standing, Terms};
+use bitcraps_protocol::night::{Check, NightProof, ProofError, Report, Standing, Terms, counted};
 use bitcraps_protocol::receipt::{Step, Trust};
 use bitcraps_store::data_dir::DataDir;
 use serde::Serialize;

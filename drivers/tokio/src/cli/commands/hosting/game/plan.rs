@@ -1,8 +1,8 @@
 //! The subcommands of `game` that ask the running `host` to change a night's plan, or to begin one.
 
 use bitcraps_api::CauseCode;
-use bitcraps_api::night::counted;
 use bitcraps_host::api::{NightRequest, NightSettings};
+use bitcraps_protocol::night::counted;
 use bitcraps_tokio::api_client::{Client, ClientError};
 
 use crate::cli::game::condition::Condition;

@@ -7,8 +7,8 @@ mod recorded;
 use std::slice::from_mut;
 
 use anyhow::Context as _;
-use bitcraps_api::night::{Award, Check};
 use bitcraps_api::{CauseCode, Code, GameView, RequestError, StandingsView};
+use bitcraps_protocol::night::{Award, Check};
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;

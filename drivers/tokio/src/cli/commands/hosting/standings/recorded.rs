@@ -2,9 +2,8 @@
 //! records, which every node keeps.
 
 use bitcraps_api::GameView;
-use bitcraps_api::night::{NightView, Tournament};
 use bitcraps_host::api::night_records::{self, StoredNight};
-use bitcraps_protocol::night::{Audit, Report};
+use bitcraps_protocol::night::{Audit, NightView, Report, Tournament};
 use bitcraps_store::data_dir::DataDir;
 
 use crate::cli::game::standings::stored;

@@ -1,6 +1,6 @@
 //! `backup prune`.
 
-use bitcraps_api::night::counted;
+use bitcraps_protocol::night::counted;
 use bitcraps_store::backup::{Catalog, Retention, Target};
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::journal::Origin;

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use bitcraps_api::night::counted;
 use bitcraps_host::History;
 use bitcraps_host::config::Settings;
+use bitcraps_protocol::night::counted;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::rescue::is_game;
 use bitcraps_store::{files, journal};

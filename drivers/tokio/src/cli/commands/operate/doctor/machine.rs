@@ -4,9 +4,9 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use bitcraps_api::ConditionView;
-use bitcraps_api::night::counted;
 use bitcraps_host::api::CheckView;
 use bitcraps_host::config::Settings;
+use bitcraps_protocol::night::counted;
 use bitcraps_store::backup::location::Concern;
 use bitcraps_store::backup::{Catalog, Directory, EVERY};
 use bitcraps_store::data_dir::DataDir;

@@ -7,9 +7,9 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Write as _};
 
 use anyhow::Context as _;
-use bitcraps_api::night::counted;
 use bitcraps_practice::hands;
 use bitcraps_practice::hands::{PlayError, Played};
+use bitcraps_protocol::night::counted;
 
 use crate::cli::args::{Hand, HandPlay};
 use crate::cli::exit::Usage;
