@@ -76,7 +76,8 @@ pub struct TimeAheadView {
 pub struct DiagnosticView {
     /// The time on the node's clock, in Unix milliseconds.
     pub time_ms: u64,
-    /// `view_failed`, `block_rejected`, `jumped`, `catch_up`, `key_generation`, `rules` or `dropped`.
+    /// `view_failed`, `block_rejected`, `jumped`, `catch_up`, `key_generation`, `rules`, `peer` or
+    /// `dropped`.
     pub kind: String,
     /// The reason or step, as in the `bitcraps_diagnostics_total` metric.
     pub reason: String,

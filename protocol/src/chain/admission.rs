@@ -349,7 +349,6 @@ impl Chain {
     ) -> Result<Account, Rejection> {
         let Transaction { sender, nonce, operation, .. } = transaction.transaction();
         if self.state().rules() < operation.min_rules() {
-            // Neighbours on an older release would blame the relaying node for a forgery.
             return Err(Rejection::OldRules);
         }
         let account = sender_account(self.state().account(&sender.peer), operation)?;

@@ -20,7 +20,7 @@ const SCALED_WAIT_MS: u64 = 1_500;
 const VOTER_MARGIN: u64 = 6;
 
 /// The failed views without a final roll after which a leader waits for the key's full age, as
-/// release 0.5.0 demands. One alone may be chance, as when a new validator is late.
+/// a validator does that knows of no absence. One alone may be chance, as when a new one is late.
 const MAX_FAILURES: u8 = 2;
 
 /// The local knowledge that shortens the wait.
@@ -29,7 +29,7 @@ pub(super) struct KeyWait {
     /// Since when validators have been absent.
     absences: BTreeMap<PeerId, BlockTime>,
     failures: Failures,
-    /// Whether the wait always counts from the key, as in release 0.5.0.
+    /// Whether the wait always counts from the key, as if no absence were known.
     #[cfg(test)]
     pub(super) is_never_shortened: bool,
 }
@@ -84,7 +84,7 @@ impl Chain {
         !self.key_wait.absences.is_empty()
     }
 
-    /// Makes the wait count from the key, as in release 0.5.0.
+    /// Makes the wait count from the key, as if no absence were known.
     #[cfg(test)]
     pub(crate) const fn never_shorten_key_wait(&mut self) {
         self.key_wait.is_never_shortened = true;

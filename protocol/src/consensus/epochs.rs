@@ -128,8 +128,8 @@ impl Consensus {
         };
         if self.is_misplaced_closing(&end.block) {
             let reason = format!(
-                "a quorum finalized a block that ends epoch {} and begins epoch {}: its leader is \
-                 faulty, and its voters are faulty or run an older release. Upgrade all validators",
+                "a quorum finalized a block that ends epoch {} and begins epoch {}: its leader \
+                 and its voters are faulty",
                 self.epoch().0,
                 closing.epoch.0,
             );

@@ -16,7 +16,7 @@ pub use crate::chain::policy::BlockFault;
 use crate::consensus::diagnosis::Finding;
 pub use crate::consensus::diagnosis::{CatchUpStep, ViewFailure};
 pub use crate::consensus::probation::{SkipCause, SkippedLeader};
-use crate::identity::Epoch;
+use crate::identity::{Epoch, PeerId};
 pub use waits::{DiceWait, DiceWaitCause, Stall, StallCause};
 
 /// Maximum number of validators that a description names.
@@ -95,6 +95,12 @@ pub enum Diagnostic {
         /// The newest rules that it claims to support.
         rules: u32,
     },
+    /// A full node or validator on a direct link runs a release that is no longer supported.
+    #[non_exhaustive]
+    UnsupportedPeer {
+        /// The peer.
+        peer: PeerId,
+    },
     /// The network has started with other rules than this validator asked for.
     #[non_exhaustive]
     OtherFirstRules {
@@ -134,6 +140,7 @@ impl Diagnostic {
             Self::KeyGeneration { .. } => "key_generation",
             Self::Dropped { .. } => "dropped",
             Self::OlderRelease { .. } | Self::OtherFirstRules { .. } => "rules",
+            Self::UnsupportedPeer { .. } => "peer",
         }
     }
 
@@ -148,7 +155,7 @@ impl Diagnostic {
             Self::CatchUp(step) => step.name(),
             Self::KeyGeneration { step, .. } => step.name(),
             Self::Dropped { .. } => "queue_full",
-            Self::OlderRelease { .. } => "older_release",
+            Self::OlderRelease { .. } | Self::UnsupportedPeer { .. } => "older_release",
             Self::OtherFirstRules { .. } => "other_first_rules",
         }
     }
@@ -160,6 +167,7 @@ impl Diagnostic {
             | Self::BlockRejected { .. }
             | Self::ViewsAhead { .. }
             | Self::OlderRelease { .. }
+            | Self::UnsupportedPeer { .. }
             | Self::OtherFirstRules { .. } => true,
             Self::KeyGeneration { step, .. } => {
                 matches!(step, KeyStep::Unconfirmed | KeyStep::Exhausted)
@@ -218,6 +226,12 @@ impl fmt::Display for Diagnostic {
                 f,
                 "validator {validator} announces an older release, with rules up to {rules}: ask \
                  its operator to update it"
+            ),
+            Self::UnsupportedPeer { peer } => write!(
+                f,
+                "peer {} runs a release before 0.8.0, which is not supported: ask its owner to \
+                 upgrade BitCraps",
+                peer.short()
             ),
             Self::OtherFirstRules { rules, wanted, validators } => write!(
                 f,

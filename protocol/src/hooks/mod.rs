@@ -187,8 +187,8 @@ pub enum Flaw {
     NoProbation,
     /// A leader's probation never ends.
     EndlessProbation,
-    /// Founders treat the first rules like an upgrade, as releases up to 0.6.0 do: they try once,
-    /// vote for any older rules, and for none above a greeting.
+    /// Founders treat the first rules like an upgrade: they try once, vote for any older rules,
+    /// and for none above a greeting.
     FirstRulesUnguarded,
     /// A light node believes a peer's acceptance of a transaction that the validators have refused.
     AcceptanceBelieved,

@@ -53,8 +53,6 @@ const PENDING: usize = 8;
 /// up to 82 kB that every node relays.
 const PROPOSAL_BURST: u32 = 8;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
-/// The number of key copies that a proposer may encrypt in search of a high id.
-const REDRAWN_COPIES: usize = 2 * MEMBERS;
 /// The number of earlier epochs whose validators are retained.
 const FORMER: usize = 8;
 /// Maximum size of an encoded [`StoredKeys`]: the keys, and a rotation with its signatures.
@@ -422,20 +420,11 @@ impl Keyring {
             return Err(RotationError::Full);
         }
         let rivals: Vec<_> = self.pending.keys().filter_map(|id| self.pending_key(id)).collect();
-        let mut draw = || {
-            let mut next = key.next(rng, listed_at);
-            rivals.iter().for_each(|rival| next.supersede(rival));
-            let rotation = Rotation::make(&next, self.present.context.network, members);
-            rotation.map(Endorsed::new).map_err(|MemberKeyError(peer)| RotationError::NoKey(peer))
-        };
-        let mut endorsed = draw()?;
-        // Releases before 0.4.0 rank by id alone, and should choose the same key.
-        for _ in 0..REDRAWN_COPIES / members.len() {
-            if self.pending.keys().next_back() < Some(&endorsed.id()) {
-                break;
-            }
-            endorsed = core::cmp::max_by_key(endorsed, draw()?, Endorsed::id);
-        }
+        let mut next = key.next(rng, listed_at);
+        rivals.iter().for_each(|rival| next.supersede(rival));
+        let rotation = Rotation::make(&next, self.present.context.network, members)
+            .map_err(|MemberKeyError(peer)| RotationError::NoKey(peer))?;
+        let endorsed = Endorsed::new(rotation);
         let id = endorsed.id();
         self.pending.insert(id, endorsed);
         self.endorse(now, id)

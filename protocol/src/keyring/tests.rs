@@ -222,16 +222,6 @@ fn the_last_proposal_at_one_height_wins() {
 }
 
 #[test]
-fn a_later_proposal_has_a_higher_id() {
-    for seed in 0..8 {
-        let first = propose(&mut ring(0), seed, 5);
-        let mut proposer = ring(1);
-        proposer.hear(NOW, &first).unwrap();
-        assert!(propose(&mut proposer, seed + 100, 4).id() > first.id());
-    }
-}
-
-#[test]
 fn a_supplement_gives_only_its_recipient_the_key() {
     let mut member = ring(2);
     member.hear(NOW, &endorsed(1, 4)).unwrap();

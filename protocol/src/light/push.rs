@@ -32,7 +32,7 @@ const PAGE_ENDPOINT_BYTES: usize = 128;
 /// The first byte of a [`PushMessage`]. No other packet starts with it.
 const TAG: u8 = 127;
 
-/// A message of the subscription protocol. Older releases cannot decode any of them.
+/// A message of the subscription protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum PushMessage {

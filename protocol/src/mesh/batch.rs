@@ -5,7 +5,7 @@
 //! anything else is sent on their link, so batching changes no order and delays no vote.
 //!
 //! A busy mesh tells its peer that it reads batches, and a peer that reads them too says the same.
-//! Older releases ignore that, and get every message at once and on its own.
+//! A peer that does not respond gets every message at once and on its own.
 //!
 //! The receiver charges for each message of a batch, and unpacks the next one only when the upper
 //! layers have handled the previous one. A fault therefore discards the rest.

@@ -2,7 +2,7 @@
 //!
 //! A node that receives a message sends something back within [`ACKNOWLEDGE`]: an acknowledgement,
 //! if it has nothing else. It sends the first one after the handshake, and only a peer that has
-//! done so is expected to answer. Older releases and light nodes never do. Pings and membership
+//! done so is expected to answer. Light nodes never do. Pings and membership
 //! messages need no answer, so an idle link carries nothing extra.
 //!
 //! A large message may hold up a slow link for longer, so its sender announces it. Until it has

@@ -188,8 +188,7 @@ impl Schedule {
         self.due.get_or_insert(earliest.max(now));
     }
 
-    /// Records that a link was established. Among more than a few, others tend to follow. The delay
-    /// also lets the node's greeting go first, before which 0.5.0 may ignore a list.
+    /// Records that a link was established. Among more than a few, others tend to follow.
     pub(super) fn added(&mut self, now: Time, neighbours: usize) {
         self.changed(if neighbours > FEW_LINKS { now + self.interval } else { now });
     }

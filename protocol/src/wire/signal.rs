@@ -1,7 +1,6 @@
-//! Signals: messages that are encoded as special values of older ones (`docs/formats.md`).
+//! Signals: messages that are encoded as special values of others (`docs/formats.md`).
 //!
-//! Releases up to 0.6.0 close a link on an unknown message, but ignore these values. This module
-//! translates all of them, for the layers that own the carrying messages. The list is closed: a new
+//! This module translates them for the layers that own the carriers. The list is closed: a new
 //! message is an extension (`node/common/extension.rs`).
 
 use super::Hash;

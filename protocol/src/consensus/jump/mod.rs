@@ -183,7 +183,7 @@ impl Consensus {
         if self.validators.len() > 1 {
             self.drive_joint_jump();
         } else if self.jump_at().is_some_and(|at| at <= self.now) {
-            // Release 0.4.0 voted to finalize lost blocks without having them.
+            // A journal stored by 0.4.0 may have finalize votes for lost blocks.
             self.ballot.forget_finalized_above(self.highest_view());
             let target = self.draw_target();
             self.jump_to(target);
@@ -210,8 +210,8 @@ impl Consensus {
         }
     }
 
-    /// Ends the doubt if this vote from the journal shows that it was resolved. Release 0.5.0 cast
-    /// other votes while it waited for a quorum.
+    /// Ends the doubt if this vote from the journal shows that it was resolved. Other votes
+    /// stored by 0.5.0 were cast while it waited for a quorum.
     pub(super) fn replay_own_vote(&mut self, statement: &Statement) {
         let is_resolved = match *statement {
             Statement::Notarize { .. } => true,

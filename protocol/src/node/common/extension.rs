@@ -1,8 +1,8 @@
-//! Extensions: the messages that are newer than release 0.6.0 (`docs/formats.md`).
+//! Extensions: the messages that can be added without closing a peer's link (`docs/formats.md`).
 //!
-//! They are unicast and sealed. An unknown kind is charged and ignored. Older releases close the
-//! link instead, so a node sends an extension only as a response, or to a peer that has listed the
-//! capability for it. It probes for that list when it first needs a capability.
+//! They are unicast and sealed. An unknown kind is charged and ignored, so a node sends an extension
+//! only as a response, or to a peer that has listed the capability for it. A full node probes for
+//! that list on every new link, and any node when it first needs a capability.
 
 use alloc::boxed::Box;
 use core::time::Duration;
@@ -49,7 +49,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// The names of capabilities, which may include unknown ones.
 pub(crate) type Names = List<Text<NAME_BYTES>, MAX_NAMES>;
 
-/// A message that older releases cannot decode.
+/// A message with a numbered kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "fuzzing", derive(serde::Serialize, serde::Deserialize))]
 pub(crate) enum Extension {

@@ -274,7 +274,7 @@ impl Node {
             Command::Say { room, words } => self.send_chat(room, words)?,
             Command::Rotate { without, with } => self.rotate(&without, &with)?,
             Command::Endorse { rotation } => self.endorse(rotation)?,
-            Command::Upgrade => self.request_newest_rules()?,
+            Command::Upgrade => self.request_upgrade(crate::chain::rules::NEWEST)?,
         };
         self.run_until_idle();
         Ok(id)

@@ -271,8 +271,8 @@ pub(super) fn describe_stranded(state: &State) -> Option<String> {
     };
     if let Some((change, reconfiguration)) = automatic_removal(state).zip(state.reconfiguration()) {
         remedy.push_str(
-            ". Validators do so by themselves within about two minutes, unless they run release \
-             0.4.0 or `--remove-dealers off`",
+            ". Validators do so by themselves within about two minutes, unless they run with \
+             `--remove-dealers off`",
         );
         let remaining = reconfiguration.after(&change).map_or(0, |cards| cards.len());
         if usize::from(threshold(remaining)) == remaining {

@@ -61,13 +61,6 @@ impl LightNode {
         }
     }
 
-    /// Notes an older release, which takes the probe for a request.
-    pub(super) fn on_part(&mut self, link: LinkId, block: BlockHash) {
-        if block == Probe::Capabilities.block() {
-            self.on_capabilities(link, Names::default());
-        }
-    }
-
     fn on_capabilities(&mut self, link: LinkId, names: Names) {
         self.outbox.on_capabilities(self.now, link, names);
         self.ask_for_nights();

@@ -120,7 +120,6 @@ impl LightNode {
             }
             Ok(Packet::Ends(ends)) => self.on_ends(link, &ends),
             Ok(Packet::AskPart { block, part }) => self.on_part_request(link, block, part),
-            Ok(Packet::Part { block, .. }) => self.on_part(link, block),
             Ok(Packet::Sealed { .. }) => self.saw_unknown_key = true,
             // Full nodes send other packets until they know that this is a light node.
             Ok(_) => {}

@@ -48,7 +48,7 @@ pub enum Content {
     Extension(ExtensionMessage),
 }
 
-/// A message that is newer than release 0.6.0.
+/// A message outside [`Packet`], whose variants are fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExtensionMessage(Extension);
 

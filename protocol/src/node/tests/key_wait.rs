@@ -111,15 +111,6 @@ fn a_validator_that_returns_after_the_first_roll_cannot_stop_the_dice() {
 }
 
 #[test]
-fn validators_of_older_releases_roll_once_the_others_have_waited() {
-    let mut net = with_unconfirmed_key();
-    (1..3).for_each(|index| net.node_mut(index).chain.set_policies(false));
-    submit_roll(&mut net);
-    assert!(!net.run_until(45 * SECOND, has_rolled));
-    net.wait_until(15 * SECOND + FAILED_VIEWS, |net| net.round() > Round(1));
-}
-
-#[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn a_wrong_clock_does_not_end_or_extend_the_wait() {
     for error_ms in [-3_600_000, 3_600_000] {

@@ -188,7 +188,7 @@ fn validators_that_have_just_started_know_who_is_long_gone() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn a_needed_voter_of_an_older_release_delays_only_the_dice() {
+fn a_needed_voter_that_knows_of_no_absence_delays_only_the_dice() {
     for old in sample(0..3, 2) {
         let mut net = with_long_absence(4);
         net.node_mut(old).chain.never_shorten_key_wait();

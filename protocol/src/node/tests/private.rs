@@ -117,6 +117,7 @@ fn extensions_are_sealed_and_cross_a_relay() {
         // A fault would close the link, or silence the circuit for the probe.
         net.deliver(0, Event::Tick);
         net.node_mut(0).send(link, Lane::Control, true, unknown.clone());
+        net.node_mut(0).forget_capabilities(link);
         assert_eq!(ask(&mut net), [None, None]);
         net.run_for(Duration::from_millis(50));
         assert_eq!(ask(&mut net), [Some(true), Some(link == direct)]);

@@ -84,26 +84,6 @@ fn quorum_upgrades_from_rules_2_in_any_order() {
 
 #[test]
 #[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
-fn a_mixed_network_upgrades_to_rules_4_with_or_without_the_older_greeting() {
-    for has_greeted in [true, false] {
-        let mut net = Network::validators(4).rules(rules::HOSTED).start();
-        if has_greeted {
-            greet(&mut net, 3, rules::REDRAW);
-        }
-        (0..2).for_each(|index| _ = net.command(index, Command::Upgrade).unwrap());
-        net.run_for(5 * SECOND);
-        let proposed = net.node(0).state().proposals().next().unwrap().1.change.rules;
-        assert_eq!(proposed, Some(if has_greeted { rules::REDRAW } else { rules::NEWEST }));
-        let now = net.now;
-        net.node_mut(3).upgrade_to(now, rules::REDRAW).unwrap();
-        net.deliver(3, Event::Tick);
-        await_epoch(&mut net, 2);
-        assert_rules(&net, rules::REDRAW, 2);
-    }
-}
-
-#[test]
-#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn the_upgrade_to_rules_5_is_prepared_under_rules_4() {
     let mut net = Network::validators(4).rules(rules::REDRAW).start();
     net.crash(3);

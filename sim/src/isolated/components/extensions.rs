@@ -32,7 +32,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
         rng,
     )
     .context("a full node")?;
-    probes(full, Node::probe_capability, rng).context("a full node")?;
+    probes(full, Node::probe_capability, true, rng).context("a full node")?;
+    reports_unsupported_peers(full, rng)?;
     let link = full.join(rng)?;
     full.send(link, &Wire::gossip(extension(u16::MAX, &[])))?;
     full.blames(link, Fault::Unsolicited, "an extension as gossip")?;
@@ -41,12 +42,13 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     setup.mesh.allowance.work = WORK;
     let light = &mut start_light(setup);
     responds(light, &[], rng).context("a light node")?;
-    probes(light, LightNode::probe_capability, rng).context("a light node")
+    probes(light, LightNode::probe_capability, false, rng).context("a light node")
 }
 
 /// Unknown kinds use up the budget for requests, and have no other effect.
 fn responds<M: Machine>(rig: &mut Rig<M>, names: &[&str], rng: &mut Rng) -> Result<()> {
     let link = rig.join(rng)?;
+    sent(rig, link)?;
     let mut left = WORK.burst;
     while left > 0 {
         let cost = 1 + rng.below(left.min(3));
@@ -66,17 +68,15 @@ fn responds<M: Machine>(rig: &mut Rig<M>, names: &[&str], rng: &mut Rng) -> Resu
     rig.blames(link, Fault::Malformed, "a truncated list")
 }
 
-/// A node probes on demand until it has a response, and sends no extension meanwhile.
-fn probes<M: Machine>(rig: &mut Rig<M>, ask: Ask<M>, rng: &mut Rng) -> Result<()> {
-    let gone = Packet::Part { block: PROBED_BLOCK, answer: PartAnswer::Gone };
-    for (response, is_listed) in [
-        (Wire::Payload(gone.encode()), false),
-        (listing(&["other"]), false),
-        (listing(&["other", "wanted"]), true),
-    ] {
+/// A node probes on demand until it has a response, and sends no extension meanwhile. A full node
+/// also probes each new link.
+fn probes<M: Machine>(rig: &mut Rig<M>, ask: Ask<M>, is_full: bool, rng: &mut Rng) -> Result<()> {
+    for (response, is_listed) in
+        [(listing(&["other"]), false), (listing(&["other", "wanted"]), true)]
+    {
         let link = rig.join(rng)?;
-        same("messages before a capability is needed", sent(rig, link)?, Vec::new())?;
-        for (pause_ms, count) in [(0, 1), (1_999, 0), (1, 1)] {
+        same("messages on a new link", sent(rig, link)?, vec![probe()?; usize::from(is_full)])?;
+        for (pause_ms, count) in [(0, usize::from(!is_full)), (1_999, 0), (1, 1)] {
             rig.wait_ms(pause_ms)?;
             let result = rig.call(|node, now| ask(node, now, link, "wanted"))?;
             same("before a response", (result, sent(rig, link)?), (None, vec![probe()?; count]))?;
@@ -85,6 +85,29 @@ fn probes<M: Machine>(rig: &mut Rig<M>, ask: Ask<M>, rng: &mut Rng) -> Result<()
         rig.wait_ms(2_000)?;
         let result = rig.call(|node, now| ask(node, now, link, "wanted"))?;
         same("after a response", (result, sent(rig, link)?), (Some(is_listed), Vec::new()))?;
+        rig.disconnect(link)?;
+    }
+    Ok(())
+}
+
+/// A full node reports once that a peer has not understood its probe, or offers no dry runs.
+fn reports_unsupported_peers(rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()> {
+    let gone = Packet::Part { block: PROBED_BLOCK, answer: PartAnswer::Gone };
+    rig.call(|node, _| node.enable_diagnostics())?;
+    for (response, count) in [
+        (Wire::Payload(gone.encode()), 1),
+        (listing(&["block-leaves", "slices"]), 1),
+        (listing(&["dry-runs"]), 0),
+        (listing(&[]), 0),
+    ] {
+        let link = rig.join(rng)?;
+        rig.send(link, &response)?;
+        rig.send(link, &response)?;
+        let reports = rig.call(|node, _| {
+            let diagnostics = std::iter::from_fn(|| node.poll_diagnostic());
+            diagnostics.filter(|diagnostic| diagnostic.kind() == "peer").count()
+        })?;
+        same("reports of an unsupported peer", reports, count)?;
         rig.disconnect(link)?;
     }
     Ok(())
@@ -102,7 +125,7 @@ fn probe() -> Result<Wire> {
     Ok(Wire::Payload(Packet::AskPart { block: PROBED_BLOCK, part }.encode()))
 }
 
-fn listing(names: &[&str]) -> Wire {
+pub(super) fn listing(names: &[&str]) -> Wire {
     Wire::Payload(extension(0, &encode(names)))
 }
 

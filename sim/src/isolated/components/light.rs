@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::block::{Header, View};
-use bitcraps_protocol::chain::{Body, Nonce, PartAnswer, Rejection, SignedTransaction, StateKey};
+use bitcraps_protocol::chain::{Body, Nonce, Rejection, SignedTransaction, StateKey};
 use bitcraps_protocol::consensus::Message;
 use bitcraps_protocol::event::{Action, CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::light::{
@@ -15,6 +15,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 
+use super::extensions::listing;
 use super::fixture::{Identity, Leader, RICH, START, decided, finalization, genesis};
 use super::neighbours::Rig;
 use super::same;
@@ -238,10 +239,8 @@ impl Test {
                     match packet {
                         Packet::Transaction(signed) => self.offered[at].push(signed),
                         Packet::AskLight(request) => self.answer(link, request)?,
-                        // The neighbours list no capabilities.
-                        Packet::AskPart { block, .. } if self.rig.closed(link).is_none() => {
-                            self.rig
-                                .unicast(link, &Packet::Part { block, answer: PartAnswer::Gone })?;
+                        Packet::AskPart { .. } if self.rig.closed(link).is_none() => {
+                            self.rig.send(link, &listing(&[]))?;
                         }
                         _ => {}
                     }

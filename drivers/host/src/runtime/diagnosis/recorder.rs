@@ -21,7 +21,7 @@ use crate::sys::sync::lock;
 pub(crate) struct Recorder {
     diagnosis: Arc<Diagnosis>,
     metrics: Arc<Metrics>,
-    /// The rate limits by kind, reason and leader, which are all bounded.
+    /// The rate limits by kind, reason and subject, which are all bounded.
     throttles: BTreeMap<(&'static str, &'static str, Option<u16>), Throttle>,
     syncs: SyncTimes,
     blocks: BlockTimes,
@@ -84,6 +84,8 @@ impl Recorder {
         let warns = is_fault(diagnostic, status) && !self.diagnosis.is_muted();
         let subject = match diagnostic {
             Diagnostic::OlderRelease { validator, .. } => Some(validator.0),
+            // One byte tells most peers apart, and keeps the number of throttles bounded.
+            Diagnostic::UnsupportedPeer { peer, .. } => Some(peer.0[0].into()),
             _ => leader,
         };
         let throttle = self.throttles.entry((kind, reason, subject)).or_insert(Throttle::new(1));

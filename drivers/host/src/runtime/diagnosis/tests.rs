@@ -97,7 +97,8 @@ impl Observed {
         let now = self.net.now;
         let node = self.net.node_mut(index);
         while let Some(mut outgoing) = node.outgoing() {
-            if let Ok((epoch, agreement)) = outgoing.packet().unwrap().into_agreement()
+            if let Ok(packet) = outgoing.packet()
+                && let Ok((epoch, agreement)) = packet.into_agreement()
                 && let Agreement::Consensus(Message::Proposal(mut proposal)) = agreement
                 && node.status().validator == Some(proposal.vote.voter.0)
                 && let Statement::Notarize { view, time, .. } = proposal.vote.statement

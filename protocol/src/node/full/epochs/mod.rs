@@ -55,6 +55,7 @@ impl Node {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
         self.add_consensus_link(link, peer);
+        self.check_release(link);
         if self.consensus.validators().index(&peer).is_none() {
             return;
         }

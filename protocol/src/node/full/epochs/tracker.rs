@@ -38,8 +38,6 @@ pub(crate) struct Epochs {
     founders: BTreeMap<ValidatorIndex, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
-    /// Whether the operator has named no version, so that rules 4 are welcome too.
-    accepts_older_upgrade: bool,
     /// Whether this node votes by itself to remove a dealer that has frozen a roll.
     removes_dealers: bool,
 }
@@ -55,7 +53,6 @@ impl Epochs {
             outdated: BTreeMap::new(),
             founders: BTreeMap::new(),
             requested_rules: None,
-            accepts_older_upgrade: false,
             removes_dealers: true,
         }
     }
@@ -67,6 +64,10 @@ impl Epochs {
         } else {
             self.outdated.remove(&peer).is_some()
         }
+    }
+
+    pub(crate) fn is_outdated(&self, peer: PeerId) -> bool {
+        self.outdated.contains_key(&peer)
     }
 
     pub(super) fn outdated(&self) -> impl Iterator<Item = (PeerId, u32)> {
@@ -93,14 +94,6 @@ impl Epochs {
     /// The requested rules version; `None` once the `current` one has reached it.
     pub(super) fn requested_rules(&self, current: u32) -> Option<u32> {
         self.requested_rules.filter(|version| *version > current)
-    }
-
-    pub(super) const fn accept_older_upgrade(&mut self) {
-        self.accepts_older_upgrade = true;
-    }
-
-    pub(super) const fn accepts_older_upgrade(&self) -> bool {
-        self.accepts_older_upgrade
     }
 
     pub(super) const fn set_removes_dealers(&mut self, removes: bool) {

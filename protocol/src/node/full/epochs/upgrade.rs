@@ -28,19 +28,8 @@ impl Node {
         Ok(id)
     }
 
-    /// Requests the newest rules, or rules 4 first if a validator is older: releases 0.4.0 and 0.5.0
-    /// approve no other upgrade.
-    pub(crate) fn request_newest_rules(&mut self) -> Result<CommandId, CommandError> {
-        let needs_step = (rules::RECONFIGURATION..rules::REDRAW)
-            .contains(&self.chain.state().rules())
-            && self.epochs.supported_rules() <= rules::REDRAW;
-        let id = self.request_upgrade(if needs_step { rules::REDRAW } else { rules::NEWEST })?;
-        self.epochs.accept_older_upgrade();
-        Ok(id)
-    }
-
     /// Records the operator's request to upgrade, and acts on it.
-    fn request_upgrade(&mut self, version: u32) -> Result<CommandId, CommandError> {
+    pub(crate) fn request_upgrade(&mut self, version: u32) -> Result<CommandId, CommandError> {
         let refuse = |rejection| Err(CommandError::Rejected(rejection));
         if self.chain.state().rules() >= version {
             return refuse(Rejection::BadChange(ChangeError::OldRules(version)));
@@ -77,13 +66,8 @@ impl Node {
         let may_propose = (is_urgent || self.epochs.supported_rules() >= version)
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
-        let approve =
-            |version| self.approval(version, |proposal| !proposal.approvals.contains(&own));
-        // Other validators may have seen an older greeting that this one has not.
-        let accepts_older = self.epochs.accepts_older_upgrade() && state.rules() < rules::REDRAW;
-        if let Some(approval) = approve(version) {
-            self.submit_unattended(approval);
-        } else if accepts_older && let Some(approval) = approve(rules::REDRAW) {
+        let lacks_own = |proposal: &Proposal| !proposal.approvals.contains(&own);
+        if let Some(approval) = self.approval(version, lacks_own) {
             self.submit_unattended(approval);
         } else if may_propose {
             self.submit_unattended(proposal(version));

@@ -3,7 +3,7 @@
 //! A member that lacks the newest key cannot use a circuit, and its old key does not distinguish it
 //! from an excluded member. It therefore seals its requests with a pairwise key, which proves its
 //! identity as the handshake of a direct link does, and gets the same responses as over such a
-//! link. Releases before 0.4.0 forward these messages but do not respond.
+//! link.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;

@@ -1,5 +1,6 @@
 //! The full node's side of [extensions](crate::node::common::extension).
 
+use crate::diagnostic::Diagnostic;
 use crate::event::{Fault, LinkId};
 use crate::mesh::{Lane, Work};
 use crate::node::common::extension::{
@@ -52,7 +53,7 @@ impl Node {
         }
         self.charge(link, base_cost(message));
         match Extension::decode(message) {
-            Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
+            Ok(Extension::Capabilities(names)) => self.on_capabilities(link, Some(names)),
             Ok(Extension::AskLeaves(from)) if self.mesh.peer(link).is_some() => {
                 self.serve_leaves(link, from);
             }
@@ -73,10 +74,29 @@ impl Node {
         }
     }
 
-    pub(super) fn on_capabilities(&mut self, link: LinkId, names: Names) {
-        if let Some(known) = self.sync.capabilities.get_mut(&link) {
-            known.set(names);
-            self.ask_for_nights();
+    /// Handles the response to a probe; `None` if the peer has not understood it.
+    pub(super) fn on_capabilities(&mut self, link: LinkId, names: Option<Names>) {
+        let Some(known) = self.sync.capabilities.get_mut(&link) else { return };
+        let is_first = known.has(DRY_RUNS).is_none();
+        // A light node lists nothing, and every supported full node lists dry runs on a link.
+        let is_light = names.as_ref().is_some_and(|names| names.is_empty());
+        known.set(names.unwrap_or_default());
+        let is_unsupported = !is_light && known.has(DRY_RUNS) == Some(false);
+        if let Some(peer) = self.mesh.peer(link)
+            && is_first
+            && is_unsupported
+            // A validator with older rules has been reported for its greeting.
+            && !self.epochs.is_outdated(peer)
+        {
+            self.actions.diagnostics_mut().push(Diagnostic::UnsupportedPeer { peer });
+        }
+        self.ask_for_nights();
+    }
+
+    /// Probes a new neighbour, whose response shows whether its release is supported.
+    pub(crate) fn check_release(&mut self, link: LinkId) {
+        if self.mesh.peer(link).is_some() {
+            self.peer_supports(link, DRY_RUNS);
         }
     }
 

@@ -31,7 +31,7 @@ use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
-use crate::node::common::extension::{Names, PeerCapabilities};
+use crate::node::common::extension::PeerCapabilities;
 use crate::node::common::nights::Nights;
 use crate::node::common::packet::{Packet, READS_SLICES, probe_in};
 use crate::receipt::{Material, Rolls};
@@ -362,8 +362,8 @@ impl Node {
 
     pub(super) fn on_part(&mut self, link: LinkId, block: BlockHash, answer: PartAnswer) {
         if block == Probe::Capabilities.block() {
-            // An older release has taken the probe for a request.
-            self.on_capabilities(link, Names::default());
+            // Only an unsupported release takes the probe for a request.
+            return self.on_capabilities(link, None);
         }
         self.drive_download(download::Input::Answered { link, block, answer });
     }
