@@ -152,7 +152,8 @@ impl World {
 
     /// Applies a timed fault.
     pub(super) fn inflict(&mut self, fault: TimedFault) {
-        self.digest.bytes(format!("{fault:?}").as_bytes());
+        // In its stored form, so that renaming a field keeps the digest.
+        self.digest.bytes(&serde_json::to_vec(&fault).expect("a fault is plain data"));
         self.recorder.inflict(self.now, &fault);
         self.pauses.end();
         match fault {
