@@ -3,8 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// Typographic spaces, and the byte order mark of a file that was appended to another.
-const SPACES: [&str; 6] = ["\u{a0}", "\u{2009}", "\u{200b}", "\u{202f}", "\u{3000}", "\u{feff}"];
+/// A space without width, and the byte order mark of a file that was appended to another.
+const INVISIBLE: [char; 2] = ['\u{200b}', '\u{feff}'];
 /// Typographic quotes, and the plain one that each stands for.
 const QUOTES: [(&str, u8); 5] = [("“", b'"'), ("”", b'"'), ("„", b'"'), ("‘", b'\''), ("’", b'\'')];
 
@@ -23,14 +23,17 @@ pub fn plain(text: &[u8]) -> Vec<u8> {
             (b'\\', Some(b'"')) if matches!(rest.get(1), Some(b'"' | b'\\')) => length = 2,
             (b'"' | b'\'', None) => (open, is_typographic) = (Some(*byte), false),
             (_, Some(quote)) if *byte == quote => open = None,
-            (b'`' | b'~', None) if *byte == b'`' || rest.starts_with(b"~~~") => {
-                let is_fence = |next: &&u8| *next == byte || next.is_ascii_alphanumeric();
-                length = rest.iter().take_while(is_fence).count();
+            (b'`' | b'~', None) if rest.starts_with(&[*byte; 3]) => {
+                length = fence_length(rest);
                 plain[at..at + length].fill(b' ');
             }
+            (b'`', None) => plain[at] = b' ',
             (0x80.., _) => {
                 let is_next = |symbol: &str| rest.starts_with(symbol.as_bytes());
-                let space = SPACES.into_iter().find(|space| is_next(space));
+                let start = rest[..rest.len().min(4)].utf8_chunks().next();
+                let symbol = start.and_then(|chunk| chunk.valid().chars().next());
+                let space =
+                    symbol.filter(|symbol| symbol.is_whitespace() || INVISIBLE.contains(symbol));
                 match (QUOTES.into_iter().find(|(symbol, _)| is_next(symbol)), space, open) {
                     (Some((_, quote)), _, None) => {
                         plain[at..at + 3].copy_from_slice(&[b' ', b' ', quote]);
@@ -40,7 +43,7 @@ pub fn plain(text: &[u8]) -> Vec<u8> {
                         plain[at..at + 3].copy_from_slice(&[quote, b' ', b' ']);
                         open = None;
                     }
-                    (None, Some(space), None) => plain[at..at + space.len()].fill(b' '),
+                    (None, Some(space), None) => plain[at..at + space.len_utf8()].fill(b' '),
                     _ => {}
                 }
             }
@@ -49,6 +52,17 @@ pub fn plain(text: &[u8]) -> Vec<u8> {
         at += length;
     }
     plain
+}
+
+/// The length of the fence at the start of `text`, with the name of its language.
+fn fence_length(text: &[u8]) -> usize {
+    let marks = text.iter().take_while(|byte| **byte == text[0]).count();
+    let name = marks + text[marks..].iter().take_while(|byte| **byte == b' ').count();
+    let is_in_name = |byte: &&u8| byte.is_ascii_alphanumeric() || **byte == b'-';
+    let end = name + text[name..].iter().take_while(is_in_name).count();
+    // After a space, a word that does not end the line belongs to the content.
+    let ends_line = matches!(text.get(end), None | Some(b'\r' | b'\n'));
+    if name == marks || ends_line { end } else { marks }
 }
 
 /// Empties the lines of a Markdown code fence around `text`.
@@ -78,6 +92,8 @@ mod tests {
             plain("```toml\na\u{a0}=“it’s” # it's\rc = [‘d’]\r\n~~~"),
             "       \na  =  \"it’s\"   # it's\nc = [  'd'  ]\r\n   "
         );
+        assert_eq!(plain("``` json-lines\n[\u{2003}1]"), "              \n[   1]");
+        assert_eq!(plain("``` deny = [`all`]"), "    deny = [ all ]");
         let valid = "a = \"\\\"\u{a0}“`\"\nb = ['D:\\', '’']\nc = \"\\é";
         assert_eq!(plain(valid), valid);
     }

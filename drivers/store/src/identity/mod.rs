@@ -391,15 +391,23 @@ fn read(path: &Path) -> Result<Option<Stored>, IdentityError> {
 
 /// Reads a passphrase from the first line of `path`. Fails if other users can read the file.
 pub fn read_passphrase(path: &Path) -> Result<Passphrase, IdentityError> {
+    const BYTE_ORDER_MARK: u16 = 0xfeff;
     let failed = |source| IdentityError::Io { path: path.to_owned(), source };
     let file = fs::File::open(path).map_err(failed)?;
     check_permissions(path, &file.metadata().map_err(failed)?)?;
     let bytes = Zeroizing::new(user_file::bytes_from(file, user_file::TEXT_BYTES).map_err(failed)?);
     let undecoded = str::from_utf8(&bytes).ok();
+    // An identity stored by 0.8.0 may be sealed with a file in UTF-16 that lacks the mark.
+    let mark = match bytes[..] {
+        [_, 0, ..] => Some(BYTE_ORDER_MARK.to_le_bytes()),
+        [0, _, ..] => Some(BYTE_ORDER_MARK.to_be_bytes()),
+        _ => None,
+    };
+    let marked = Zeroizing::new([mark.as_slice().as_flattened(), &bytes].concat());
     let text = Zeroizing::new(match undecoded {
         // A passphrase may contain control characters, which `text` would refuse or convert.
-        Some(_) => String::from_utf8_lossy(&Zeroizing::new(decoded(&bytes))).into_owned(),
-        None => user_file::text(&bytes).map_err(failed)?,
+        Some(_) => String::from_utf8_lossy(&Zeroizing::new(decoded(&marked))).into_owned(),
+        None => user_file::text(&marked).map_err(failed)?,
     });
     let line = Zeroizing::new(text.lines().next().unwrap_or_default().to_owned());
     let invalid = |_| IdentityError::Invalid {
@@ -603,6 +611,11 @@ mod tests {
             Identity::load(data_dir, Some(&read_passphrase(&secret).unwrap())).is_ok()
         };
         assert!(opens("right", &utf16));
+        for bytes_of in [u16::to_le_bytes, u16::to_be_bytes] {
+            let unmarked: Vec<u8> = "right\r\n".encode_utf16().flat_map(bytes_of).collect();
+            files::create_whole(&secret, &unmarked).unwrap();
+            assert!(read_passphrase(&secret).unwrap().is("right"));
+        }
         // Earlier releases took the byte order mark for a part of the passphrase.
         let results = ["right", "\u{feff}right", "wrong"]
             .map(|sealing| opens(sealing, &|text| utf8(text).into()));
