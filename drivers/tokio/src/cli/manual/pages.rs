@@ -137,7 +137,7 @@ mod tests {
     fn rules_are_those_of_craps_except_as_a_link() {
         let title = |topic| find(topic).map(|page| page.title);
         assert_eq!(title("Rules"), Some("Learn craps"));
-        assert_eq!(title("rules.md#s2"), Some("Index of rules"));
+        assert_eq!(title("rules.md#index-of-rules"), Some("Index of rules"));
     }
 
     #[test]

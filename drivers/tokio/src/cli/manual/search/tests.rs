@@ -175,7 +175,7 @@ fn unknown_word_is_corrected_if_it_is_a_slip_and_otherwise_ignored() {
 
 #[test]
 fn glossary_has_a_section_for_each_term() {
-    let text = "# Glossary\n## Sea\n* **Seal:** smaller.\n* **[Walrus](a.md):** has\n  tusks.";
+    let text = "# Glossary\n## Sea\n* **Seal:** smaller.\n* **[Walrus](#sea):** has\n  tusks.";
     assert_eq!(found(&[page("Design", "Glossary", text)], "tusks"), ["Walrus"]);
 }
 
