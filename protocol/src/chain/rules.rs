@@ -1,7 +1,7 @@
 //! Rules versions. Validity is defined by an epoch's rules, not by the release that executes them:
 //! any change to a verdict, encoding, limit or payout needs a new version, and old ones remain.
 //!
-//! Only this module names a version. The rest of the core asks [`Features`] what the rules do.
+//! Only this module names a version. The rest of the core asks `Features` what the rules do.
 
 use super::Operation;
 use super::reconfiguration::Reconfiguration;
