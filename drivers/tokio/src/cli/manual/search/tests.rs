@@ -42,6 +42,7 @@ fn first_questions_options_and_typos_are_answered() {
 
 /// Not all of them, so that an edit of the manual may reorder a few results.
 #[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
 fn nine_questions_in_ten_are_answered() {
     let lines = include_str!("questions.txt").lines().filter(|line| !line.starts_with('#'));
     let questions: Vec<_> = lines.map(|line| line.split_once(" | ").unwrap()).collect();
