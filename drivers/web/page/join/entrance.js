@@ -22,7 +22,6 @@ import { icon } from '../ui/icons.js';
 import { later, setReload } from '../ui/later.js';
 import { lasting, ofTab, setScope } from '../ui/stored.js';
 import { arrival, askForTv, pageUrl, parseLink, tidyAddress, wantsLobby, wantsTv } from './address.js';
-import { CodeEntry } from './code.js';
 import { groupLink, rememberLink } from './group-link.js';
 import { inheritedKeys } from './inherited.js';
 import {
@@ -146,18 +145,20 @@ export async function enter(isSpectator) {
       await (await later(() => import('./embedded.js'))).suggestBrowser(screen);
       screen.show({ asksName: true, button: words.connecting });
     }
-    const code = new CodeEntry(screen, !isSpectator && !hostLink.isHeld);
+    // A guest who came with a full link needs no code.
+    const codes = arrival.ticket && arrival.code === null ? null : await later(() => import('./code.js'));
+    const code = codes && new codes.CodeEntry(screen, !isSpectator && !hostLink.isHeld);
     // A browser that has been here knows what serves the page.
     if (lasting.get('server') === null) await untilLoaded(screen, () => findServer(ROOT));
-    await code.beforeOpening();
+    await code?.beforeOpening();
     ticket = arrival.ticket;
     if (!isSpectator && !hostLink.isHeld && penaltyMs()) {
-      await code.afterOpening(null);
+      await code?.afterOpening(null);
       screen.stop(words.privateTitle, words.private);
       await sleep(penaltyMs());
     }
     node = await untilLoaded(screen, () => openNode(isSpectator));
-    await code.afterOpening(node);
+    await code?.afterOpening(node);
     watchPrivacy(node, screen);
     const { table, greeting, lacksSpareKey } = await (isSpectator || isSandbox()
       ? watch(node)
@@ -170,7 +171,7 @@ export async function enter(isSpectator) {
     const isStale = arrival.host && !hostLink.isHeld;
     const shown = table ?? (await onlyTable(node));
     // With the table in the address, a spectator's reload asks for no code.
-    if (code.isDeclined) tidyAddress(/^code=/i, shown);
+    if (code?.isDeclined) tidyAddress(/^code=/i, shown);
     return {
       node,
       lacksSpareKey,
