@@ -16,7 +16,7 @@ pub use bitcraps_host::api::{
     ActivityEvent, ActivityView, BlockStamp, BlockView, BlocksView, CheckView, Consistency,
     DiceKeyView, EntryView, ErrorBody, HealthView, HistoryCursor, HistoryPageView, HistoryQuery,
     HistoryView, IdempotencyKey, InvitationView, LedgerView, MemberView, NewKeyRequest, NewKeyView,
-    ResultView, SessionView,
+    ResultView, SessionView, TableDiceView,
 };
 pub use bitcraps_practice::hands::HandLine;
 pub use bitcraps_tokio_node::api::*;

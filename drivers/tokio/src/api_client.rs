@@ -25,7 +25,7 @@ use bitcraps_host::api::{
     ActivityView, ApiResponse, BlocksView, HealthView, HistoryCursor, HistoryPageView,
     HistoryQuery, HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey, InvitationView,
     KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LABEL_KEYS, NIGHT_PATH, NewKeyRequest,
-    NewKeyView, NightRequest, NightSettings, SOCKET_NAME,
+    NewKeyView, NightRequest, NightSettings, SOCKET_NAME, TableDiceView,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
@@ -205,6 +205,11 @@ impl Client {
     /// Returns one page of final blocks, starting at height `from`.
     pub async fn blocks(&self, from: u64) -> Result<BlocksView, ClientError> {
         self.get(&format!("/v1/blocks?from={from}")).await
+    }
+
+    /// Returns one page of a table's dice, starting at height `from` or where the table opened.
+    pub async fn dice(&self, table: u32, from: u64) -> Result<TableDiceView, ClientError> {
+        self.get(&format!("/v1/tables/{table}/dice?from={from}")).await
     }
 
     /// Returns a roll's receipt for the bets of `player` (an address or key), or for all bets.

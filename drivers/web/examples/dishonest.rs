@@ -150,6 +150,7 @@ impl Server {
             Input::Submit { .. }
             | Input::Query(..)
             | Input::Blocks(..)
+            | Input::Unreadable(_)
             | Input::Prove(..)
             | Input::Subscribe(..)
             | Input::Dialer(..)

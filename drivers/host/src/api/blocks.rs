@@ -1,16 +1,15 @@
 //! `GET /v1/blocks`: finalized blocks, in pages.
 
 use bitcraps_api::{CauseCode, Code, RequestError};
-use bitcraps_protocol::block::{Header, Height};
-use bitcraps_protocol::chain::{Body, StateEntry, StateKey};
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::{StateEntry, StateKey};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::receipt::History;
-use bitcraps_protocol::wire::{Hash, decode, encode};
+use bitcraps_protocol::wire::encode;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{PAGE_BYTES, hex, unhex};
+use super::{PAGE_BYTES, hex};
 
 const HEADER_BYTES: usize = 1024;
 
@@ -95,27 +94,4 @@ pub fn fill_blocks(
         });
     }
     Ok(page)
-}
-
-impl BlocksView {
-    /// Creates a history that starts with the first block of this page.
-    pub fn history(&self) -> History {
-        match (self.blocks.first(), self.first_dice_key.parse()) {
-            (Some(first), Ok(key)) if first.height == 1 => History::new(key),
-            _ => History::from_the_middle(),
-        }
-    }
-
-    /// Decodes the blocks; `None` if the page is invalid.
-    pub fn read(&self, history: &mut History) -> Option<Vec<(Header, Body)>> {
-        for key in &self.dice_keys {
-            history.know(key.hash.parse::<Hash>().ok()?, key.version);
-        }
-        let read = |block: &BlockView| {
-            let header: Header = decode(&unhex(&block.header)?, HEADER_BYTES).ok()?;
-            let body = Body::of(&header, &unhex(&block.body)?)?;
-            Some((header, body))
-        };
-        self.blocks.iter().map(read).collect()
-    }
 }

@@ -1,5 +1,5 @@
-//! Exports the hands of a table as a script that anybody can replay. They are derived from all
-//! final blocks since genesis. Each exported action is also played offline, so that a script that
+//! Exports the hands of a table as a script that anybody can replay. They are derived from the
+//! final blocks since it opened. Each exported action is also played offline, so that a script that
 //! would not replay is an error.
 //!
 //! A hand ends with a seven-out that leaves no bet on the table. While bets stay up the hand goes
@@ -9,12 +9,10 @@
 
 use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_practice::hands::HandLine;
-use bitcraps_protocol::chain::{Cause, Effects, Genesis, Operation, Replica, TableId};
-use bitcraps_protocol::consensus::Decided;
+use bitcraps_protocol::chain::{Body, Cause, Effects, Operation, State, TableId};
 use bitcraps_protocol::craps::hand::{Action, Hand, Name, Op, Step, Verdict};
 use bitcraps_protocol::craps::{Bet, Chips, Dice, Player, Round, Rules, Settlement, TableEvent};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::journal::Entry;
 
 /// The chips with which every player of an exported hand begins: more than anybody has, and a
 /// number that every JSON reader represents exactly.
@@ -25,12 +23,8 @@ const ACTIONS: usize = 256;
 
 /// Derives the hands of one table from the chain's blocks.
 #[derive(Debug)]
-pub struct Hands {
+pub(super) struct Hands {
     id: TableId,
-    /// The number of tables that the chain has opened so far.
-    opened: u32,
-    /// Executes the blocks. Only that reveals the steps that a hosted table takes by itself.
-    chain: Box<Replica>,
     script: Option<Script>,
 }
 
@@ -55,40 +49,43 @@ struct Roll {
 }
 
 impl Hands {
-    /// Starts deriving the hands of `table`, which may be closed.
-    pub fn new(table: TableId, genesis: &Genesis) -> Self {
-        Self { id: table, opened: 0, chain: Box::new(Replica::new(genesis)), script: None }
+    pub(super) const fn new(table: TableId) -> Self {
+        Self { id: table, script: None }
     }
 
-    /// Applies the next block, given as its journal record, and returns the lines that it
-    /// completes.
-    pub fn apply(&mut self, record: &[u8]) -> Result<Vec<HandLine>, RequestError> {
-        let Ok(Entry::Decided(Decided { block, .. })) = Entry::from_bytes(record) else {
-            return Err(broken("a record is not a final block"));
-        };
-        let (body, effects) = self.chain.execute(&block.header, &block.body).map_err(broken)?;
-        self.chain.check_root().map_err(broken)?;
+    /// Applies the next block, and returns the lines that it completes. Only its `effects` and the
+    /// `state` after it reveal the steps that a hosted table takes by itself.
+    pub(super) fn apply(
+        &mut self,
+        body: &Body,
+        effects: &Effects,
+        state: &State,
+    ) -> Result<Vec<HandLine>, RequestError> {
         if let Some(script) = &mut self.script
             && let Some(index) = effects.settled.iter().position(|(table, ..)| *table == self.id)
         {
             let (Settlement { dice, drawn, .. }, _) = effects.settlements[index];
             script.settle(dice, drawn)?;
-            script.take_down_returned(&effects, Cause::Settlement(index))?;
+            script.take_down_returned(effects, Cause::Settlement(index))?;
         }
         for (index, signed) in body.transactions.iter().enumerate() {
             let transaction = signed.read().map_err(broken)?;
-            self.operation(transaction.sender.peer, &transaction.operation)?;
+            self.operation(
+                transaction.sender.peer,
+                &transaction.operation,
+                effects.executed[index].2,
+            )?;
             if let Some(script) = &mut self.script {
-                script.take_down_returned(&effects, Cause::Transaction(index))?;
+                script.take_down_returned(effects, Cause::Transaction(index))?;
             }
         }
         let Some(script) = &mut self.script else { return Ok(Vec::new()) };
         if body.rolls.contains(&self.id) {
             script.throw();
         }
-        script.take_down_returned(&effects, Cause::Time)?;
+        script.take_down_returned(effects, Cause::Time)?;
         // The table calls bets on without an event.
-        if let Some(entry) = self.chain.state().table(self.id) {
+        if let Some(entry) = state.table(self.id) {
             for (player, bet, _) in entry.table.bets() {
                 let is_working = entry.table.is_working(player, bet);
                 if is_working != script.hand.table().is_working(player, bet) {
@@ -100,18 +97,22 @@ impl Hands {
     }
 
     /// Returns the actions since the last roll. Call it after the last block.
-    pub fn finish(self) -> Vec<HandLine> {
-        let Some(mut script) = self.script else { return Vec::new() };
+    pub(super) fn finish(&mut self) -> Vec<HandLine> {
+        let Some(mut script) = self.script.take() else { return Vec::new() };
         script.flush(None);
         script.lines
     }
 
-    fn operation(&mut self, sender: PeerId, operation: &Operation) -> Result<(), RequestError> {
-        if let Operation::OpenTable { rules, bank, .. } = operation {
-            self.opened += 1;
-            if self.opened == self.id.0 {
-                self.script = Some(Script::new(self.id, rules.clone(), *bank)?);
-            }
+    fn operation(
+        &mut self,
+        sender: PeerId,
+        operation: &Operation,
+        opened: Option<TableId>,
+    ) -> Result<(), RequestError> {
+        if let Operation::OpenTable { rules, bank, .. } = operation
+            && opened == Some(self.id)
+        {
+            self.script = Some(Script::new(self.id, rules.clone(), *bank)?);
         }
         match (&mut self.script, operation.place()) {
             (Some(script), Some((table, _))) if table == self.id => {

@@ -8,9 +8,9 @@ use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::Round;
 
 use super::ApiRequest;
-use super::hand_file::check_has_existed;
 use super::reads::reader::Reader;
 use super::reads::source::Untracked;
+use super::table_blocks::check_has_existed;
 use crate::runtime::Handle;
 
 /// Refuses a request that a light node cannot serve.
@@ -22,7 +22,7 @@ pub(super) async fn admit(reader: &Reader<'_>, request: &ApiRequest) -> Result<(
             check_has_existed(*id, proofs::next_table(reader).await?)?;
             "export hands"
         }
-        ApiRequest::Blocks(_) => "show blocks",
+        ApiRequest::Blocks(_) | ApiRequest::Dice(..) => "show blocks",
         ApiRequest::History(_) | ApiRequest::HistoryPage(..) | ApiRequest::Activity(_) => {
             "keep history"
         }

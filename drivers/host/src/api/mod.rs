@@ -16,6 +16,7 @@ mod blocking;
 mod blocks;
 mod condition;
 mod connections;
+mod dice;
 mod events;
 mod games;
 mod group_link;
@@ -54,6 +55,7 @@ mod service;
 mod short_code;
 mod stream;
 mod submitter;
+mod table_blocks;
 mod table_name;
 mod timeline;
 mod undecided;
@@ -68,10 +70,11 @@ pub use application::apply_on_start;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks_frame, fill_blocks};
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
+pub use dice::TableDiceView;
 pub use events::{After, EventId, Follow};
 pub use group_terms::GroupTerms;
 pub use guest::Guest;
-pub use hands::{BANKROLL, Hands};
+pub use hands::BANKROLL;
 pub use head::{Head, Header, unexpected_body};
 pub use history::{
     EntryView, HISTORY_ENTRIES, HISTORY_LAST, HISTORY_SINCE, HistoryCursor, HistoryPageView,

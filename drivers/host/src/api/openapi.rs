@@ -201,6 +201,15 @@ fn describe_tables(api: &mut Description) {
     )
     .table()
     .content(200, hands, NDJSON, json!({ "type": "object" }));
+    api.get("/v1/tables/{table}/dice", "listDice", "List the dice of an open or closed table")
+        .table()
+        .parameter(
+            "query",
+            "from",
+            "The first height; by default, its opening.",
+            integer(0, u64::MAX),
+        )
+        .returns::<super::TableDiceView>(200, "A page of its rolls.");
     api.get("/v1/tables/{table}/rolls/{round}/receipt", "getReceipt", "Get the receipt of a roll")
         .table()
         .parameter("path", "round", "The round of the roll.", integer(0, u64::MAX))

@@ -40,6 +40,8 @@ pub enum ApiRequest {
     Seat(TableId, Option<PeerId>),
     /// `GET /v1/tables/{id}/hands`
     Hands(TableId),
+    /// `GET /v1/tables/{id}/dice?from=…`
+    Dice(TableId, Height),
     /// `GET /v1/tables/{id}/rolls/{round}/receipt?player=…`
     Receipt(TableId, Round, Option<PeerId>),
     /// `GET /v1/history?table=…&last=…&since=…&player=…`
@@ -206,6 +208,7 @@ impl ApiRequest {
                 | Self::Odds(_)
                 | Self::Seat(..)
                 | Self::Hands(_)
+                | Self::Dice(..)
                 | Self::Receipt(..)
                 | Self::Games
                 | Self::Game(_)
@@ -259,6 +262,7 @@ impl ApiRequest {
             | Self::Activity(_)
             | Self::Header
             | Self::Blocks(_)
+            | Self::Dice(..)
             | Self::Transaction { wait: false, .. }
             | Self::Changes
             | Self::Labels(_) => bare(Read, Short),

@@ -2,19 +2,17 @@
 //! a key.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use bitcraps_api::names::Directory;
 use bitcraps_api::{CauseCode, Code, Names, RequestError, RotationRequest, RotationView};
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Genesis, Replica};
-use bitcraps_protocol::event::{Command, CommandError, Label, Position};
+use bitcraps_protocol::chain::Replica;
+use bitcraps_protocol::event::{Command, CommandError};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::MEMBERS;
 use bitcraps_protocol::node::{MemberChanges, Membership, Roster, Sponsors};
 use bitcraps_protocol::wire::Hash;
-use bitcraps_store::journal::{self, Follower};
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
@@ -118,7 +116,7 @@ async fn make(
     changes.without = peers(request.without).await??;
     changes.with = peers(request.with).await??;
     changes.tickets = inviter.ticket_keys()?;
-    let roster = traced_roster(handle, inviter.data_dir()).await?;
+    let roster = traced_roster(handle).await?;
     let (mut view, plan) = spawn_blocking(move || {
         let plan = roster.plan(&changes);
         Ok((NewKeyView::of(&plan, &Names::of(roster.state())), plan))
@@ -147,7 +145,7 @@ async fn make(
 }
 
 /// The node's roster, completed from the journal if that has all blocks since the genesis.
-async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, RequestError> {
+async fn traced_roster(handle: &Handle) -> Result<Roster, RequestError> {
     let current = async || {
         Ok::<_, RequestError>(
             ask::query(handle, |node| node.roster()).await?.map_err(CommandError::from)?,
@@ -158,31 +156,16 @@ async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, Reque
         return Ok(roster);
     }
     let genesis = ask::query(handle, |node| node.genesis().clone()).await?;
-    let directory = journal::directory(data_dir);
-    let sponsors = spawn_blocking(move || index_journal(&directory, &genesis)).await?;
+    let start = spawn_blocking(move || {
+        Ok(Sponsors::starting_at(Height(0), Replica::new(&genesis).state()))
+    });
+    let sponsors = index_blocks(handle, start.await?, roster.height()).await?;
     roster = current().await?;
     roster.trace(&index_blocks(handle, sponsors, roster.height()).await?);
     Ok(roster)
 }
 
-/// Indexes the journal's files up to the first missing block, without involving the node's thread.
-fn index_journal(directory: &Path, genesis: &Genesis) -> Result<Sponsors, RequestError> {
-    let mut sponsors = Sponsors::starting_at(Height(0), Replica::new(genesis).state());
-    let mut follower = Follower::new(directory, Position(0));
-    while let Some((_, record)) = follower.next().map_err(|error| {
-        RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, error.to_string())
-    })? {
-        if matches!(record.label, Label::Block(height) if height > sponsors.height())
-            && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
-            && !sponsors.note(&decided.block)
-        {
-            break;
-        }
-    }
-    Ok(sponsors)
-}
-
-/// Adds the newest blocks up to `height`, which may not have reached the files yet.
+/// Adds the blocks up to `height`, or up to the first missing one.
 async fn index_blocks(
     handle: &Handle,
     mut sponsors: Sponsors,

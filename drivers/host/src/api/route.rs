@@ -80,6 +80,7 @@ impl ApiRequest {
             ["tables", id, "odds"] => (GET, table(id).map(Self::Odds)),
             ["tables", id, "seat"] => (GET, seat(id, query)),
             ["tables", id, "hands"] => (GET, table(id).map(Self::Hands)),
+            ["tables", id, "dice"] => (GET, dice(id, query)),
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["games"] => (GET, Ok(Self::Games)),
             ["games", host] => (GET, parse_peer(host).map(Self::Game)),
@@ -258,6 +259,10 @@ fn decoded(segment: &str) -> String {
     percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
+fn dice(id: &str, query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
+    Ok(ApiRequest::Dice(table(id)?, Height(query.number("from")?.unwrap_or(0))))
+}
+
 fn blocks(query: &mut Query<'_>) -> Result<ApiRequest, RequestError> {
     let from = query.number("from")?;
     let from = from.ok_or_else(|| bad("the first height is missing: ?from=NUMBER".into()))?;
@@ -330,6 +335,7 @@ mod tests {
                 "/v1/history?since=0",
                 ApiRequest::History(HistoryQuery { since: Some(0), ..HistoryQuery::default() }),
             ),
+            ("/v1/tables/7/dice?from=12", ApiRequest::Dice(TableId(7), Height(12))),
             ("/v1/blocks?from=12", ApiRequest::Blocks(Height(12))),
             (&format!("/v1/transactions/{id}"), ApiRequest::Transaction { id: hash, wait: false }),
             (

@@ -132,10 +132,7 @@ fn chat(bytes: &[u8]) {
 }
 
 fn blocks(bytes: &[u8]) {
-    if let Some(view) = read::<BlocksView>(bytes) {
-        let mut history = view.history();
-        view.read(&mut history);
-    }
+    read::<BlocksView>(bytes);
 }
 
 /// Seeds: every request, a hand file, and responses.

@@ -12,7 +12,7 @@ use bitcraps_protocol::node::Status;
 use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
-use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
+use bitcraps_store::journal::{self, JournalError, Origin};
 use bitcraps_store::lock::Lock;
 use bitcraps_store::rescue::{Move, privacy_problem};
 use bitcraps_store::role::Role;
@@ -362,6 +362,5 @@ fn replay_without_key(
 ) -> Result<(), JournalError> {
     let data_dir = DataDir::new(&config.data_dir.value);
     let origin = Origin { network: genesis.network(), peer };
-    let recovery = Recovery::open(&journal::directory(data_dir.directory()), origin)?;
-    journal::replay(genesis, recovery)
+    journal::replay(&journal::directory(data_dir.directory()), origin, genesis)
 }

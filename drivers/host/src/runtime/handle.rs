@@ -27,8 +27,7 @@ use crate::runtime::status::{HaltCell, StatusCell};
 use crate::sys::sync::{Arc, StdArc, lock};
 use crate::sys::threads::Runnable;
 
-/// The maximum number of blocks in a page. Reading them blocks the node's thread for a few
-/// milliseconds.
+/// The maximum number of blocks in a page.
 pub const PAGE_BLOCKS: u64 = 64;
 
 /// The size of headers and bodies in bytes after which a page ends.
@@ -123,7 +122,7 @@ impl Handle {
     }
 
     /// Reads up to [`PAGE_BLOCKS`] records of final blocks, starting with the first at or above
-    /// `from`. Full nodes only.
+    /// `from`. Full nodes only. `readout` runs on the thread that reads them.
     pub fn blocks(
         &self,
         from: Height,

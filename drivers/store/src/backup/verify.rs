@@ -10,7 +10,7 @@ use bitcraps_protocol::wire::Hash;
 
 use super::name::{Tag, checksum};
 use super::{Backup, BackupError, Missing, Records, Target};
-use crate::journal::{self, JournalError};
+use crate::journal::{self, JournalError, Reached};
 
 /// An error from [`verify`].
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +55,7 @@ pub struct Verified {
     pub state_root: Hash,
     /// The earlier blocks that the files lack.
     pub missing: Missing,
+    pub(crate) reached: Reached,
 }
 
 impl From<JournalError> for Unusable {
@@ -90,15 +91,15 @@ pub fn verify(
     if chain.iter().any(|backup| backup.origin.network != genesis.network()) {
         return Err(refused("its genesis belongs to another network".into()));
     }
-    let node = journal::start(&genesis, records.by_ref());
+    let reached = journal::start(&genesis, &mut records);
     let missing = records.missing().clone();
     let newest = records.finish()?;
-    let node = node.map_err(|StartError(reason)| refused(reason))?;
-    let height = node.status().height;
+    let reached = reached.map_err(|StartError(reason)| refused(reason))?;
+    let height = reached.header.height;
     if height < newest {
         return Err(refused(format!("it only reaches height {height}")));
     }
-    Ok(Verified { genesis, height, state_root: node.state().root(), missing })
+    Ok(Verified { genesis, height, state_root: reached.header.commitments.state, missing, reached })
 }
 
 /// Reads `file`, and fails if any byte has changed. Without a `keypair`, it compares the checksum in

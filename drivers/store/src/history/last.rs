@@ -6,11 +6,11 @@ use std::path::Path;
 use bitcraps_protocol::block::{BlockHash, Header, Height};
 use bitcraps_protocol::chain::{Finality, Genesis, State};
 use bitcraps_protocol::event::{Label, Position};
-use bitcraps_protocol::journal::{Beginnings, Entry};
+use bitcraps_protocol::journal::Entry;
 
 use super::HistoryError;
 use super::replay::{Next, Replay};
-use crate::journal::Follower;
+use crate::journal::{Follower, newest_before};
 
 /// The latest block that a journal proves final.
 #[derive(Debug)]
@@ -26,21 +26,20 @@ pub struct LastFinal {
 /// Replays the journal at `directory` from its newest checkpoint. Returns `None` if it has no final
 /// block.
 pub fn last_final(directory: &Path, genesis: &Genesis) -> Result<Option<LastFinal>, HistoryError> {
-    let (mut follower, mut beginnings) =
-        (Follower::new(directory, Position(0)), Beginnings::default());
-    while let Some((position, record)) = follower.next()? {
-        beginnings.note(position, record.label);
-    }
-    let start = beginnings.newest().unwrap_or(Position(0));
+    let start = newest_before(directory, &|_| true)?;
     let Some((header, finality)) = last_proof(directory, start)? else { return Ok(None) };
     let mut replay = Replay::new(directory, genesis, start);
-    while let Some(next) = replay.next()? {
+    while let Some(next) = replay.next_unchecked()? {
         let height = match next {
             Next::State { slot, .. } => slot.height,
             Next::Block(executed) => executed.decided.block.header.height,
             Next::Checkpoint(..) => continue,
         };
-        if height == header.height && replay.state().root() == header.commitments.state {
+        if height != header.height {
+            continue;
+        }
+        replay.check()?;
+        if replay.state().root() == header.commitments.state {
             return Ok(Some(LastFinal { header, finality, state: replay.state().clone() }));
         }
     }
@@ -49,7 +48,8 @@ pub fn last_final(directory: &Path, genesis: &Genesis) -> Result<Option<LastFina
 
 /// Returns the hash of the final block at `height`, if the journal still has it.
 pub fn final_hash(directory: &Path, height: Height) -> Result<Option<BlockHash>, HistoryError> {
-    let mut follower = Follower::new(directory, Position(0));
+    let start = newest_before(directory, &|block| block.height < height)?;
+    let mut follower = Follower::new(directory, start);
     while let Some((_, record)) = follower.next()? {
         if record.label == Label::Block(height)
             && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)

@@ -25,6 +25,7 @@ mod proofs;
 mod replay;
 mod store;
 mod stored_rolls;
+mod table;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -60,6 +61,8 @@ pub use store::Coverage;
 use store::{CHECKPOINTS, Store};
 #[doc(hidden)]
 pub use stored_rolls::StoredRolls;
+#[doc(hidden)]
+pub use table::{TableItem, TableReplay};
 
 /// How long a request waits for the newest blocks. The thread has low priority, so a few blocks
 /// can take seconds on a busy machine. Even with a following wait for a transaction, this stays

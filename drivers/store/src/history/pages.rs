@@ -181,11 +181,15 @@ impl Page {
     }
 }
 
-type Entries = ReadOnlyTable<(u32, u64), &'static [u8]>;
+pub(super) type Entries = ReadOnlyTable<(u32, u64), &'static [u8]>;
 type Numbers<'a> = Box<dyn DoubleEndedIterator<Item = Result<u64, HistoryError>> + 'a>;
 
 /// Returns an entry and its stored size.
-fn entry(entries: &Entries, book: &Book, number: u64) -> Result<(usize, Entry), HistoryError> {
+pub(super) fn entry(
+    entries: &Entries,
+    book: &Book,
+    number: u64,
+) -> Result<(usize, Entry), HistoryError> {
     let found = entries.get((book.id, number))?;
     let found = found.ok_or(HistoryError::Damaged("an entry is missing"))?;
     Ok((found.value().len(), stored(found.value())?))

@@ -6,14 +6,13 @@ use std::path::Path;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Position;
-use bitcraps_protocol::journal::{Beginnings, Entry};
 use bitcraps_protocol::receipt::{BuildReceiptError, Material, Rolls};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::List;
 
 use super::HistoryError;
 use super::replay::{Next, Replay};
-use crate::journal::Follower;
+use crate::journal::newest_before;
 
 /// One pass over a journal's rolls, oldest first.
 pub struct StoredRolls<'a> {
@@ -29,17 +28,7 @@ impl<'a> StoredRolls<'a> {
         genesis: &'a Genesis,
         since: BlockTime,
     ) -> Result<Self, HistoryError> {
-        let mut follower = Follower::new(directory, Position(0));
-        let mut beginnings = Beginnings::default();
-        while let Some((position, record)) = follower.next()? {
-            if let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
-                && decided.block.header.time >= since
-            {
-                break;
-            }
-            beginnings.note(position, record.label);
-        }
-        Ok(Self::at(directory, genesis, beginnings.newest().unwrap_or(Position(0))))
+        Ok(Self::at(directory, genesis, newest_before(directory, &|block| block.time < since)?))
     }
 
     /// Starts at the checkpoint at `position`.

@@ -505,6 +505,8 @@ fn pruned_blocks_are_reported_missing_and_carried_in() {
     let first = Round(1);
     let removed = history.material(TABLE, first).unwrap().unwrap_err();
     assert!(matches!(removed, NoBlocks::Removed(_)), "{removed:?}");
+    let first_item = history.table_replay(TABLE, Height(0)).next().unwrap();
+    assert!(matches!(first_item, TableItem::Missing(_)));
     drop((history, keeper));
 
     fs::remove_file(fixture.directory.path().join(store::FILE)).unwrap();
@@ -523,6 +525,48 @@ fn pruned_blocks_are_reported_missing_and_carried_in() {
     fixture.play(120);
     let keeper = fixture.keep();
     fixture.adds_up(&keeper.history());
+}
+
+#[test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+fn table_replay_starts_at_the_checkpoint_before_its_table_and_ends_with_it() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(50);
+    fixture.open_table();
+    let (late, opened) = (TableId(2), fixture.node.header().height);
+    fixture.play(2);
+    assert!(fixture.submit(0, Operation::CloseTable { table: late }));
+    fixture.calm();
+    fixture.play(20);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
+    let end = fixture.node.header().height;
+    // Returns the number of items, and the heights of the table's blocks and rolls.
+    let replay = |table, from| {
+        let mut replay = keeper.history().table_replay(table, from);
+        let (mut items, mut heights, mut rolls) = (0, Vec::new(), Vec::new());
+        while replay.height() < end && !replay.has_closed() {
+            items += 1;
+            match replay.next().unwrap() {
+                TableItem::Block(height, block) => {
+                    heights.push(height);
+                    rolls.extend(block.1.settled.iter().map(|(_, round, _)| *round));
+                }
+                TableItem::Missing(height) => panic!("{height} is missing"),
+                TableItem::Nothing => {}
+            }
+        }
+        replay.check().unwrap();
+        (items, heights, rolls)
+    };
+    let (items, heights, _) = replay(late, Height(0));
+    assert!(opened.0 > 2 * INTERVAL && heights[0].0.abs_diff(opened.0) <= 2, "{heights:?}");
+    assert!(items <= heights.len() + INTERVAL as usize + 4 && heights.len() < 30, "{items}");
+    let all = Vec::from_iter(fixture.rolls.iter().map(|(round, _)| *round));
+    assert_eq!(replay(TABLE, Height(0)).2, all);
+    let (_, heights, rolls) = replay(TABLE, opened);
+    assert_eq!((heights[0], &rolls[..]), (opened, &all[50..]));
 }
 
 #[test]

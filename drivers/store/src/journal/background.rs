@@ -1,4 +1,4 @@
-//! Syncs the journal on a background thread, so that the node can relay messages meanwhile.
+//! Syncs and reads the journal on background threads, so that the node can go on meanwhile.
 
 use std::io;
 use std::sync::Arc;
@@ -7,14 +7,18 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use bitcraps_protocol::event::{Position, Record};
+use bitcraps_protocol::event::{Label, Position, Record};
 
+use super::pages::{PageRequest, Pages};
 use super::{Batch, Journal, JournalError};
 
-/// A journal and its sync thread. Records appended during a sync are queued for the next batch.
+/// A journal and its threads. Records appended during a sync are queued for the next batch.
 pub struct Background {
     journal: Journal,
     queued: Vec<(Position, Record)>,
+    /// The requests for blocks that may be among the queued records.
+    deferred: Vec<PageRequest>,
+    pages: Pages,
     stage: Stage,
     batches: Option<Sender<Batch>>,
     synced: Receiver<(Result<(), JournalError>, Duration)>,
@@ -26,10 +30,8 @@ pub struct Background {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Idle,
-    /// The thread is syncing it.
+    /// The thread is syncing it, or the node has not collected the result yet.
     Syncing,
-    /// The sync took this long, and the node has not collected the result yet.
-    Durable(Duration),
 }
 
 impl Background {
@@ -53,8 +55,10 @@ impl Background {
         let thread = thread::Builder::new().name("bitcraps-journal".to_owned()).spawn(work)?;
         let (batches, thread) = (Some(batches), Some(thread));
         Ok(Self {
+            pages: Pages::start(&journal.directory)?,
             journal,
             queued: Vec::new(),
+            deferred: Vec::new(),
             stage: Stage::Idle,
             batches,
             synced,
@@ -74,18 +78,17 @@ impl Background {
         self.journal.append(position, &record)
     }
 
-    /// Returns the journal with all appended records, for reading. Blocks during a sync.
-    pub fn whole(&mut self) -> Result<&mut Journal, JournalError> {
-        if self.stage == Stage::Syncing {
-            let (result, took) = self.synced.recv().expect("the thread reports every batch");
-            result?;
-            self.journal.end_sync()?;
-            self.stage = Stage::Durable(took);
-            for (position, record) in std::mem::take(&mut self.queued) {
-                self.journal.append(position, &record)?;
-            }
+    /// Starts reading a page of the blocks that have been appended. An error is one of writing them.
+    pub fn read(&mut self, request: PageRequest) -> Result<(), JournalError> {
+        let end = request.from.0.saturating_add(request.blocks);
+        let is_queued = |(_, record): &(_, Record)| matches!(record.label, Label::Block(height) if height.0 < end);
+        if self.queued.iter().any(is_queued) {
+            self.deferred.push(request);
+        } else {
+            self.journal.flush()?;
+            self.pages.read(request, &self.journal.index);
         }
-        Ok(&mut self.journal)
+        Ok(())
     }
 
     /// Starts syncing the appended records, unless a batch is in flight.
@@ -103,11 +106,16 @@ impl Background {
     /// Completes the batch that `notify` reported, and returns how long its sync took. After an
     /// error the batch is not durable, and the process must stop.
     pub fn synced(&mut self) -> Result<Duration, JournalError> {
-        self.whole()?;
-        match std::mem::replace(&mut self.stage, Stage::Idle) {
-            Stage::Durable(took) => Ok(took),
-            Stage::Idle | Stage::Syncing => unreachable!("each batch is reported once"),
+        assert!(self.stage == Stage::Syncing, "each batch is reported once");
+        let (result, took) = self.synced.recv().expect("the thread reports every batch");
+        result?;
+        self.journal.end_sync()?;
+        self.stage = Stage::Idle;
+        for (position, record) in std::mem::take(&mut self.queued) {
+            self.journal.append(position, &record)?;
         }
+        std::mem::take(&mut self.deferred).into_iter().try_for_each(|it| self.read(it))?;
+        Ok(took)
     }
 
     /// Returns whether the thread is in a sync at this moment.
@@ -118,7 +126,10 @@ impl Background {
 
     /// Makes everything durable.
     pub fn finish(mut self) -> Result<(), JournalError> {
-        self.whole()?.sync().map(drop)
+        if self.stage == Stage::Syncing {
+            self.synced()?;
+        }
+        self.journal.sync().map(drop)
     }
 }
 

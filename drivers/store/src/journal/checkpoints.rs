@@ -10,7 +10,7 @@ use bitcraps_protocol::journal::segment::{Entry, HEADER_BYTES};
 
 use super::index::Index;
 use super::reader::{Found, Reader};
-use super::{JournalError, Location, segment_path};
+use super::{Follower, JournalError, Location, Tip, segment_path, segments};
 
 /// A summary of a segment's first record.
 #[derive(Clone, Copy, Debug)]
@@ -31,14 +31,35 @@ pub(super) fn outline(directory: &Path, firsts: &[Position]) -> Vec<Outline> {
 
 /// Returns the checkpoint that starts the segment `first`, if any, as in [`Outline`].
 pub(super) fn at(directory: &Path, first: Position) -> Option<(Height, bool)> {
-    let mut reader = Reader::open(&segment_path(directory, first)).ok()?;
+    let Label::Base { height, follows } = first_record(directory, first)?.label else {
+        return None;
+    };
+    Some((height, follows))
+}
+
+fn first_record(directory: &Path, first: Position) -> Option<Record> {
+    // A start does this for every segment.
+    let mut reader = Reader::with_buffer(&segment_path(directory, first), 1024).ok()?;
     match reader.next().ok()? {
-        Found::Entry(Entry::Record {
-            record: Record { label: Label::Base { height, follows }, .. },
-            position,
-        }) if position == first => Some((height, follows)),
+        Found::Entry(Entry::Record { position, record }) if position == first => Some(record),
         Found::Entry(_) | Found::End | Found::Damage => None,
     }
+}
+
+/// Returns the position of the newest checkpoint with a complete snapshot whose block `is_early`, or
+/// else 0. It opens no older segment.
+pub(crate) fn newest_before(
+    directory: &Path,
+    is_early: &dyn Fn(Tip) -> bool,
+) -> Result<Position, JournalError> {
+    let firsts = segments(directory).map_err(JournalError::io(directory, "read"))?;
+    let is_usable = |first: &Position| {
+        let block = first_record(directory, *first).and_then(|record| Tip::of_checkpoint(&record));
+        block.is_some_and(|it| {
+            is_early(it) && Follower::has_checkpoint(directory, *first, it.height.0)
+        })
+    };
+    Ok(firsts.into_iter().rfind(is_usable).unwrap_or_default())
 }
 
 /// Skips the orphaned segments left by an interrupted removal.
@@ -129,7 +150,7 @@ fn note(outline: &Outline, index: &mut Index) {
 fn note_blocks(path: &Path, mut most: usize, index: &mut Index) -> Result<(), JournalError> {
     let mut reader = Reader::open(path)?;
     while most > 0 {
-        let location = Location { segment: reader.header.first, offset: reader.offset };
+        let location = reader.location();
         match reader.next()? {
             Found::Entry(Entry::Record {
                 record: Record { label: Label::Block(height), .. },

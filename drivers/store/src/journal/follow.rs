@@ -6,7 +6,7 @@ use bitcraps_protocol::event::{Label, Position, Record};
 use bitcraps_protocol::journal::segment::Entry;
 
 use super::reader::{Found, Reader};
-use super::{JournalError, checkpoints, segment_path, segments};
+use super::{JournalError, checkpoints, segment_from, segment_path};
 
 /// Reads a journal's records in order, and resumes when more are appended.
 ///
@@ -17,12 +17,14 @@ pub struct Follower {
     directory: PathBuf,
     reader: Option<Reader>,
     next: Position,
+    /// Whether it has reached the newest segment. From then on, only pruning leaves a gap.
+    has_caught_up: bool,
 }
 
 impl Follower {
     /// Starts at the segment whose first record is at `position`, or the next one that exists.
     pub fn new(directory: &Path, position: Position) -> Self {
-        Self { directory: directory.to_owned(), reader: None, next: position }
+        Self { directory: directory.to_owned(), reader: None, next: position, has_caught_up: false }
     }
 
     /// Returns whether a segment starts at `position`.
@@ -53,7 +55,9 @@ impl Follower {
         let mut successor = None;
         loop {
             let Some(reader) = &mut self.reader else {
-                let Some(first) = self.segment_from(self.next)? else { return Ok(None) };
+                let Some(first) = segment_from(&self.directory, self.next)? else {
+                    return Ok(None);
+                };
                 self.next = first;
                 let path = segment_path(&self.directory, first);
                 match Reader::open(&path) {
@@ -74,7 +78,7 @@ impl Follower {
                 // The node replaces a segment without records, for a newer format or a checkpoint.
                 Found::End
                     if self.next == reader.header.first
-                        && Reader::open(&reader.path)
+                        && Reader::with_buffer(&reader.path, 0)
                             .is_ok_and(|new| new.header != reader.header) =>
                 {
                     self.reader = None;
@@ -82,11 +86,19 @@ impl Follower {
                 found @ (Found::End | Found::Damage) => {
                     // The node may be in the middle of writing this entry.
                     reader.seek(offset)?;
-                    let (path, first) = (reader.path.clone(), reader.header.first);
+                    let (path, later) = (reader.path.clone(), reader.successor());
                     match successor {
                         None => {
-                            successor = self.segment_from(Position(first.0 + 1))?;
+                            // Listing thousands of segments at every poll would be slow.
+                            let is_waiting = self.has_caught_up
+                                && found == Found::End
+                                && !Self::has(&self.directory, later)
+                                && path.exists();
+                            if !is_waiting {
+                                successor = segment_from(&self.directory, later)?;
+                            }
                             if successor.is_none() {
+                                self.has_caught_up = true;
                                 return Ok(None);
                             }
                         }
@@ -108,12 +120,5 @@ impl Follower {
                 }
             }
         }
-    }
-
-    /// Returns the first segment that starts at or after `position`.
-    fn segment_from(&self, position: Position) -> Result<Option<Position>, JournalError> {
-        let firsts = segments(&self.directory);
-        let firsts = firsts.map_err(JournalError::io(&self.directory, "read"))?;
-        Ok(firsts.into_iter().find(|first| *first >= position))
     }
 }

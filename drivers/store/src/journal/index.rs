@@ -86,11 +86,10 @@ impl Index {
 
     /// Returns the nearest indexed location at or before a block, or `None` if the scan must start
     /// at the beginning of the journal.
-    pub(super) fn before(&self, height: Height) -> Option<(Height, Location)> {
+    pub(super) fn before(&self, height: Height) -> Option<Location> {
         let block = self.locations.range(..=height).next_back();
         let checkpoint = self.checkpoints.range(..=height).next_back();
-        let nearest = block.into_iter().chain(checkpoint).max_by_key(|(height, _)| **height);
-        nearest.map(|(height, location)| (*height, *location))
+        block.into_iter().chain(checkpoint).map(|(_, location)| *location).max()
     }
 
     /// Returns the newest checkpoint that precedes the newest `keep` blocks.
@@ -116,8 +115,14 @@ impl Index {
         self.runs.back().map(|(_, last)| *last)
     }
 
+    /// Returns up to `count` consecutive block heights, from the first at or above `from`.
+    pub(super) fn heights(&self, from: Height, count: u64) -> impl Iterator<Item = Height> {
+        let heights = self.run(from).into_iter().flat_map(|(first, last)| first.0..=last.0);
+        heights.take(usize::try_from(count).unwrap_or(usize::MAX)).map(Height)
+    }
+
     /// Returns the first run with blocks at or above `from`, clipped to start no lower.
-    pub(super) fn run(&self, from: Height) -> Option<(Height, Height)> {
+    fn run(&self, from: Height) -> Option<(Height, Height)> {
         let (first, last) = self.runs.iter().find(|(_, last)| *last >= from)?;
         Some((from.max(*first), *last))
     }
@@ -162,7 +167,7 @@ mod tests {
         assert_eq!(index.stride, 128);
         for height in 128..=1000 {
             let known = height - height % 128;
-            assert_eq!(index.before(Height(height)), Some((Height(known), location(known))));
+            assert_eq!(index.before(Height(height)), Some(location(known)));
         }
         assert_eq!(index.before(Height(127)), None);
     }

@@ -9,6 +9,7 @@
 //! of a segment's tail.
 
 mod background;
+mod blocks;
 #[cfg(test)]
 mod cache;
 mod check;
@@ -19,6 +20,7 @@ mod follow;
 mod growth;
 mod in_place;
 mod index;
+mod pages;
 mod power;
 mod reader;
 mod recovery;
@@ -38,13 +40,15 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Label, Position, Record, RecordKey};
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::journal;
-use bitcraps_protocol::journal::segment::{self, Encoder, Entry, HEADER_BYTES, Header};
+use bitcraps_protocol::journal::segment::{self, Encoder, HEADER_BYTES, Header};
 use bytes::Bytes;
 
 use crate::{access, files};
 #[doc(hidden)]
 pub use background::Background;
+use blocks::Blocks;
 pub use check::{Findings, check};
+pub(crate) use checkpoints::newest_before;
 use disk::SegmentFile;
 pub(crate) use durable::durable_end;
 #[doc(hidden)]
@@ -52,8 +56,9 @@ pub use follow::Follower;
 #[doc(hidden)]
 pub use growth::daily_growth;
 use index::Index;
+#[doc(hidden)]
+pub use pages::{OnPage, PageRequest};
 pub use power::cut_power;
-use reader::{Found, Reader};
 pub use recovery::{Opened, Recovery};
 #[doc(hidden)]
 pub use repair::Repair;
@@ -68,7 +73,7 @@ pub use tip::highest_block;
 pub(crate) use tip::{Loss, Tip, final_height, tips};
 #[doc(hidden)]
 pub use trial::replay;
-pub(crate) use trial::{obstacle, refusal, start};
+pub(crate) use trial::{Reached, Tail, obstacle, refusal, start};
 use watermark::Watermark;
 
 /// The size at which a new segment starts: 64 MiB, a few days of play.
@@ -109,7 +114,8 @@ pub struct Journal {
     keep: Option<u64>,
     /// The height of a snapshot that was completed since the last sync.
     whole: Option<Height>,
-    blocks: Index,
+    index: Index,
+    blocks: Blocks,
 }
 
 /// Records that are written but not yet durable.
@@ -119,7 +125,7 @@ struct Batch {
     newest: Position,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Location {
     /// The first position of its segment, after which the file is named.
     segment: Position,
@@ -246,7 +252,7 @@ impl JournalError {
     }
 
     /// Returns whether the journal's content is at fault, not the disk or the program's version.
-    fn is_damage(&self) -> bool {
+    pub(crate) fn is_damage(&self) -> bool {
         !matches!(self, Self::Version { .. })
             && self.system().is_none_or(|kind| kind == io::ErrorKind::InvalidData)
     }
@@ -338,6 +344,16 @@ fn segments(directory: &Path) -> io::Result<Vec<Position>> {
     Ok(firsts)
 }
 
+/// Returns the first segment at `directory` that starts at or after `position`. The directory is
+/// listed only if none starts there.
+fn segment_from(directory: &Path, position: Position) -> Result<Option<Position>, JournalError> {
+    if segment_path(directory, position).exists() {
+        return Ok(Some(position));
+    }
+    let firsts = segments(directory).map_err(JournalError::io(directory, "read"))?;
+    Ok(firsts.into_iter().find(|first| *first >= position))
+}
+
 impl Batch {
     /// Blocks until the batch is durable. After an error the state on disk is unknown.
     fn sync(&self) -> Result<(), JournalError> {
@@ -377,7 +393,7 @@ impl Journal {
         let location = Location { segment: self.header.first, offset: self.encoder.length() };
         self.encoder.record(position, record, &mut self.buffer);
         self.next = Position(position.0 + 1);
-        self.blocks.note_record(record.label, location);
+        self.index.note_record(record.label, location);
         if let Label::Whole(height) = record.label {
             self.whole = Some(height);
         }
@@ -428,49 +444,22 @@ impl Journal {
 
     /// Returns up to `count` consecutive block heights, from the first at or above `from`.
     pub fn heights(&self, from: Height, count: u64) -> Vec<Height> {
-        let Some((first, last)) = self.blocks.run(from) else { return Vec::new() };
-        let count = usize::try_from(count).unwrap_or(usize::MAX);
-        (first.0..=last.0).take(count).map(Height).collect()
+        self.index.heights(from, count).collect()
     }
 
     /// Loads the record under `key`, durable or not, and verifies its checksum.
-    ///
-    /// Blocks are in height order, so an unindexed one is found by scanning from an indexed one.
     pub fn load(&mut self, key: RecordKey) -> Result<Option<Bytes>, JournalError> {
         let RecordKey::Block(height) = key;
-        if self.blocks.newest().is_none_or(|newest| height > newest) {
+        if self.index.newest().is_none_or(|newest| height > newest) {
             return Ok(None);
         }
-        self.write()?;
-        let firsts =
-            segments(&self.directory).map_err(JournalError::io(&self.directory, "read"))?;
-        let known = self.blocks.before(height);
-        let start = known.map_or(firsts[0], |(_, location)| location.segment);
-        let mut offset = known.map(|(_, location)| location.offset);
-        for first in firsts.into_iter().filter(|first| *first >= start) {
-            let path = segment_path(&self.directory, first);
-            let mut reader = Reader::open(&path)?;
-            if let Some(offset) = offset.take() {
-                reader.seek(offset)?;
-            }
-            loop {
-                let at = reader.offset;
-                let found = match reader.next()? {
-                    Found::Entry(Entry::Record { record, .. }) => record,
-                    Found::Entry(Entry::Mark { .. }) => continue,
-                    Found::End => break,
-                    Found::Damage => {
-                        return Err(JournalError::DamagedBlock { path, offset: at, height });
-                    }
-                };
-                match found.label {
-                    Label::Block(at) if at == height => return Ok(Some(found.bytes)),
-                    Label::Block(at) if at > height => return Ok(None),
-                    Label::Block(_) | Label::Plain | Label::Base { .. } | Label::Whole(_) => {}
-                }
-            }
-        }
-        Ok(None)
+        self.flush()?;
+        self.blocks.load(height, self.index.before(height))
+    }
+
+    /// Lets readers of the files see all appended records.
+    fn flush(&mut self) -> Result<(), JournalError> {
+        if self.buffer.is_empty() { Ok(()) } else { self.write() }
     }
 
     fn write(&mut self) -> Result<(), JournalError> {
@@ -496,9 +485,10 @@ impl Journal {
     /// Removes the segments that hold none of the newest `keep` blocks. Called once a snapshot of
     /// this height is complete and durable, so that no start needs anything before its checkpoint.
     fn remove_history(&mut self, height: Height, keep: u64) -> Result<(), JournalError> {
-        let Some(checkpoint) = self.blocks.checkpoint_below(height, keep) else { return Ok(()) };
+        let Some(checkpoint) = self.index.checkpoint_below(height, keep) else { return Ok(()) };
+        self.blocks.close();
         self.remove_before(checkpoint.segment)?;
-        self.blocks.forget_before(checkpoint.segment);
+        self.index.forget_before(checkpoint.segment);
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Reads a segment's file, entry by entry. The core's [`Decoder`] interprets the bytes.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
+use std::io::{self, BufRead as _, BufReader, Read, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::event::Position;
@@ -10,7 +10,7 @@ use bitcraps_protocol::journal::segment::{
 };
 use bytes::Bytes;
 
-use super::{JournalError, Origin, segment_path};
+use super::{JournalError, Location, Origin, segment_path};
 use crate::files;
 
 #[derive(Debug)]
@@ -39,8 +39,12 @@ pub(super) enum Found {
 impl Reader {
     /// Opens the segment at `path`, whose header must be intact.
     pub(super) fn open(path: &Path) -> Result<Self, JournalError> {
-        let file = File::open(path).map_err(JournalError::io(path, "open"))?;
-        let mut file = BufReader::with_capacity(64 * 1024, file);
+        Self::with_buffer(path, 64 * 1024)
+    }
+
+    /// Like [`open`](Self::open), but reads only this many `bytes` ahead.
+    pub(super) fn with_buffer(path: &Path, bytes: usize) -> Result<Self, JournalError> {
+        let mut file = File::open(path).map_err(JournalError::io(path, "open"))?;
         let mut header = [0; HEADER_BYTES];
         if !fill(&mut file, &mut header).map_err(JournalError::io(path, "read"))? {
             return Err(JournalError::BadHeader { path: path.to_owned() });
@@ -52,7 +56,7 @@ impl Reader {
             Err(HeaderError::Version(found)) => return Err(JournalError::Version { path, found }),
         };
         let decoder = Decoder::new(&header);
-        let offset = HEADER_BYTES as u64;
+        let (file, offset) = (BufReader::with_capacity(bytes, file), HEADER_BYTES as u64);
         Ok(Self { path, header, decoder, file, offset, stored: Bytes::new(), after_record: None })
     }
 
@@ -60,11 +64,33 @@ impl Reader {
         Origin { network: self.header.network, peer: self.header.peer }
     }
 
+    pub(super) const fn location(&self) -> Location {
+        Location { segment: self.header.first, offset: self.offset }
+    }
+
+    /// Returns the lowest position at which the next segment can start.
+    pub(super) fn successor(&self) -> Position {
+        self.after_record.unwrap_or_default().max(Position(self.header.first.0 + 1))
+    }
+
+    /// Like [`seek`](Self::seek), but keeps the buffer. The last read must have found an entry.
+    pub(super) fn skip_to(&mut self, offset: u64) -> Result<(), JournalError> {
+        let distance = offset.wrapping_sub(self.offset).cast_signed();
+        self.file.seek_relative(distance).map_err(self.io())?;
+        self.moved_to(offset);
+        Ok(())
+    }
+
     pub(super) fn seek(&mut self, offset: u64) -> Result<(), JournalError> {
         self.file.seek(SeekFrom::Start(offset)).map_err(self.io())?;
-        self.after_record = self.after_record.filter(|_| offset == self.offset);
-        self.offset = offset;
+        self.moved_to(offset);
         Ok(())
+    }
+
+    fn moved_to(&mut self, offset: u64) {
+        if offset != self.offset {
+            (self.offset, self.after_record) = (offset, None);
+        }
     }
 
     /// Reads the entry at `offset` and, if it is intact, moves past it.
@@ -152,7 +178,7 @@ impl Reader {
 }
 
 /// Fills `bytes`. Returns `false` on an early end of file.
-fn fill(file: &mut BufReader<File>, bytes: &mut [u8]) -> io::Result<bool> {
+fn fill(file: &mut impl Read, bytes: &mut [u8]) -> io::Result<bool> {
     match file.read_exact(bytes) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::event::{Position, Record};
 use bitcraps_protocol::journal::segment::{Encoder, Entry, HEADER_BYTES, Header, VERSION};
 
+use super::blocks::Blocks;
 use super::checkpoints;
 use super::index::Index;
 use super::reader::{Found, Reader};
@@ -66,11 +67,10 @@ impl Recovery {
         Self::open_at(directory, origin, checkpoints::outline, |_, _| 0)
     }
 
-    /// Fails if the records that a start reads are damaged. It opens no older segment.
-    pub(super) fn verify_newest(directory: &Path, origin: Origin) -> Result<(), JournalError> {
-        // This recovery must never finish: it would remove the older segments as leftovers.
-        let recovery = Self::open_at(directory, origin, checkpoints::outline_newest, |_, _| 0)?;
-        recovery.verified().map(drop)
+    /// Like [`open`](Self::open), but opens no older segment. It must never finish, which would
+    /// remove those as leftovers.
+    pub(super) fn open_newest(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
+        Self::open_at(directory, origin, checkpoints::outline_newest, |_, _| 0)
     }
 
     fn open_at(
@@ -217,6 +217,7 @@ impl Recovery {
         let watermark = Watermark::open(&self.directory, self.origin);
         Ok(Journal {
             watermark: watermark.map_err(JournalError::io(&self.directory, "write to"))?,
+            blocks: Blocks::new(&self.directory),
             directory: self.directory,
             header,
             disk,
@@ -227,7 +228,7 @@ impl Recovery {
             durable: self.next,
             keep: self.keep,
             whole: None,
-            blocks: self.blocks,
+            index: self.blocks,
         })
     }
 
@@ -239,7 +240,7 @@ impl Recovery {
                 self.mark = HEADER_BYTES as u64;
                 continue;
             };
-            let location = Location { segment: reader.header.first, offset: reader.offset };
+            let location = reader.location();
             match reader.next()? {
                 Found::Entry(Entry::Record { position, record }) if position == self.next => {
                     self.next = Position(position.0 + 1);

@@ -547,6 +547,61 @@ fn a_fetched_state_leaves_a_gap_that_is_known_without_reading() {
     assert_eq!(load(&mut journal, 30).unwrap(), None);
 }
 
+/// Returns the number of bytes that `work` reads from files.
+#[cfg(target_os = "linux")]
+fn bytes_read(work: impl FnOnce()) -> u64 {
+    let so_far = || -> u64 {
+        let counters = fs::read_to_string("/proc/thread-self/io").unwrap();
+        counters.split_whitespace().nth(1).unwrap().parse().unwrap()
+    };
+    let before = so_far();
+    work();
+    so_far() - before
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn old_blocks_cost_their_size_after_a_restart() {
+    let directory = prepared();
+    let open = || Recovery::open(directory.path(), ORIGIN).unwrap().finish().unwrap();
+    let body = |height: u64| [height as u8; 1000];
+    let mut journal = open();
+    for last in [300, 600, 900] {
+        let blocks = (last - 299..=last).flat_map(|at| [plain(b"vote"), block(at, &body(at))]);
+        write(&mut journal, &[blocks.chain([checkpoint(last, true), whole(last)]).collect()]);
+    }
+    drop(journal);
+    let size = bytes(directory.path());
+    let opening = bytes_read(|| drop(open()));
+    assert!(opening < size / 20, "a start reads {opening} of {size} bytes");
+    let mut journal = open();
+    let mut read = |heights: &mut dyn Iterator<Item = u64>| {
+        bytes_read(|| {
+            heights
+                .for_each(|at| assert_eq!(load(&mut journal, at).unwrap().unwrap(), body(at)[..]));
+        })
+    };
+    let in_order = read(&mut (1..=900));
+    assert!(in_order < size + size / 20, "{in_order} of {size} bytes");
+    let again = read(&mut [299, 599, 299].into_iter());
+    assert!(again < size / 6, "{again} of {size} bytes for three blocks that were read before");
+}
+
+#[test]
+fn follower_and_load_pass_a_missing_segment() {
+    let (directory, mut journal) = journal_with(&with_checkpoints(40));
+    let firsts = segments(directory.path()).unwrap();
+    fs::remove_file(segment_path(directory.path(), firsts[2])).unwrap();
+    let mut follower = Follower::new(directory.path(), Position(0));
+    let mut last = || std::iter::from_fn(|| follower.next().unwrap()).last().map(|it| it.0);
+    assert_eq!(last(), Some(Position(journal.next().0 - 1)));
+    assert_eq!(last(), None);
+    write(&mut journal, &[vec![block(41, &[0; 500])], vec![block(42, b"42")]]);
+    assert_eq!(last(), Some(Position(journal.next().0 - 1)), "it finds a new segment");
+    let found = (1..=42).filter(|height| load(&mut journal, *height).unwrap().is_some()).count();
+    assert!((30..42).contains(&found), "{found}");
+}
+
 #[test]
 fn old_segments_are_pruned_once_a_snapshot_covers_them() {
     let directory = prepared();
@@ -866,10 +921,18 @@ fn records_appended_during_a_sync_join_the_next_batch() {
     // The sync has finished, but its result has not been collected.
     journal.append(Position(1), block(2, b"two")).unwrap();
     journal.sync().unwrap();
-    assert_eq!(journal.whole().unwrap().heights(Height(1), 9), [Height(1), Height(2)]);
+    let (send, pages) = std::sync::mpsc::channel();
+    for blocks in [9, 1] {
+        let send = send.clone();
+        let on_page = Box::new(move |page: Result<_, _>| send.send(page.unwrap()).unwrap());
+        journal.read(PageRequest { from: Height(1), blocks, bytes: 99, on_page }).unwrap();
+    }
+    let [one, two] = [(1, "one"), (2, "two")].map(|(at, text)| (Height(at), Bytes::from(text)));
+    assert_eq!(pages.recv().unwrap(), [one.clone()], "only a queued block waits for the sync");
     journal.sync().unwrap();
-    assert!(journal.whole().unwrap().has_unsynced(), "one batch at a time");
+    assert!(told.try_recv().is_err(), "one batch at a time");
     journal.synced().unwrap();
+    assert_eq!(pages.recv().unwrap(), [one, two]);
     journal.sync().unwrap();
     assert_eq!(told.recv(), Ok(Position(1)));
     journal.append(Position(2), plain(b"last")).unwrap();

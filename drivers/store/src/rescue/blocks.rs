@@ -17,7 +17,7 @@ use crate::backup::{
 use crate::data_dir::DataDir;
 use crate::history;
 use crate::journal::{
-    self, Aside, JournalError, Loss, Origin, Repair, Salvage, Scanner, Tip, tips,
+    self, Aside, JournalError, Loss, Origin, Reached, Repair, Salvage, Scanner, Tip, tips,
 };
 
 /// The records of a chain.
@@ -46,6 +46,8 @@ struct Offer<'a> {
     /// The number of the journal's blocks that the splice lacks.
     lost_blocks: u64,
     missing: Missing,
+    /// The state at the end of its backups.
+    verified: Reached,
 }
 
 /// Searches the game's journals and `catalogs`. Returns `None` if the journal has nothing to gain.
@@ -96,6 +98,7 @@ pub(super) fn find<'a>(
             catalog.ranked().into_iter().next().filter(|it| it.newest > height && forks(it));
         other_branch = other_branch.or(highest.map(|backup| (catalog.target.place(), backup.name)));
     }
+    let verified = best.as_ref().map(|best| best.verified.clone());
     let (source, lost_blocks, missing) = match best {
         Some(best) => {
             best.confirm(catalogs, keypair, &directory)?;
@@ -108,21 +111,27 @@ pub(super) fn find<'a>(
         None => return Ok(None),
     };
     let start = |records: &mut dyn Iterator<Item = Record>| journal::start(genesis, records);
-    let (node, place, keeps_votes) = match &source {
+    let (reached, place, keeps_votes) = match &source {
         Source::Journal(repair) => (repair.visit(start)?, None, repair.keeps_votes),
-        Source::Backups(splice) => (splice.visit(start)?, Some(splice.target.place()), false),
+        Source::Backups(splice) => {
+            let reached = match verified.filter(|_| splice.journal.is_none()) {
+                Some(reached) => Ok(reached),
+                None => splice.visit(start)?,
+            };
+            (reached, Some(splice.target.place()), false)
+        }
     };
-    let node = node.map_err(|reason| journal::refusal(&directory, reason))?;
+    let reached = reached.map_err(|reason| journal::refusal(&directory, reason))?;
     let effect = Effect {
         height,
-        time: node.header().time,
+        time: reached.header.time,
         lost_blocks: lost_blocks.max(known.0.saturating_sub(height.0)),
         aside: Aside::Damaged.path(&directory)?,
         other_branch,
         missing,
         faults,
         place,
-        role: Role::of(&node, origin.peer),
+        role: Role::of(&reached, origin.peer),
         keeps_votes,
     };
     Ok(Some((effect, source)))
@@ -140,7 +149,9 @@ impl<'a> Offer<'a> {
     ) -> Result<Option<Self>, Unusable> {
         let catalog = &mut catalogs[index];
         // A backup can stand alone, or be continued by the journal or by one that was moved aside.
-        let mut journals = vec![None, Some(directory.to_owned())];
+        let is_used = journal::origin(directory)?.is_some();
+        let mut journals = vec![None];
+        journals.extend(is_used.then(|| Some(directory.to_owned())));
         journals.extend(Aside::Damaged.list(directory)?.into_iter().map(Some));
         let mut remaining = catalog.backups.clone();
         while let Some(last) = catalog.take_best(&mut remaining, keypair) {
@@ -161,7 +172,8 @@ impl<'a> Offer<'a> {
                 let (height, loss) = splice.compare(directory)?;
                 if !loss.is_fork && best.as_ref().is_none_or(|best| height > best.height) {
                     let (from, missing) = ((index, last.clone()), intact.verified.missing.clone());
-                    best = Some(Self { splice, from, height, lost_blocks: loss.blocks, missing });
+                    let (lost_blocks, verified) = (loss.blocks, intact.verified.reached.clone());
+                    best = Some(Self { splice, from, height, lost_blocks, missing, verified });
                 }
             }
             if best.is_some() {

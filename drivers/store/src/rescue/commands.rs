@@ -98,7 +98,7 @@ impl Guide<'_> {
     ) -> Result<Vec<Message>, Refusal> {
         let advice = self.advise(Key::Open(keypair))?;
         let mut warnings = self.findings(&advice);
-        let text = self.notice(&advice, None).message();
+        let text = || self.notice(&advice, None).message();
         let refusal = |text: Message| {
             warnings.iter().fold(text, |all, next| all.and(next.clone().into_warning()))
         };
@@ -108,10 +108,10 @@ impl Guide<'_> {
             Some(Problem::NoGenesis | Problem::NoNetwork | Problem::NotRestored)
                 if !start.hosts =>
             {
-                return Err(Refusal::Usage(refusal(text)));
+                return Err(Refusal::Usage(refusal(text())));
             }
-            _ if advice.refuses(start) => return Err(Refusal::Unsafe(refusal(text))),
-            None if undecided.is_some() => return Err(Refusal::Unsafe(refusal(text))),
+            _ if advice.refuses(start) => return Err(Refusal::Unsafe(refusal(text()))),
+            None if undecided.is_some() => return Err(Refusal::Unsafe(refusal(text()))),
             // The notice is about the journal, with which this start could continue.
             Some(_) if let Some(problem) = undecided => {
                 let cause = Message::from(format!("{problem}."));
@@ -122,7 +122,7 @@ impl Guide<'_> {
             // The operator has chosen this journal.
             Some(Problem::Behind) if start.accepts_loss => {}
             Some(Problem::OtherKey) if !start.hosts => {}
-            Some(_) => warnings.push(text),
+            Some(_) => warnings.push(text()),
         }
         warnings.extend(self.reminders());
         Ok(warnings)

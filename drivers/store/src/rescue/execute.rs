@@ -7,7 +7,7 @@ use bitcraps_api::user_text::line;
 
 use super::blocks::Source;
 use super::facts::{Effect, Occupant, Role, Unreadable};
-use super::inspect::{Inspection, voteless_role};
+use super::inspect::Inspection;
 use super::plan::{Plan, Write};
 use super::{ACCEPTED, Message, is_game, markers, record_file, set_aside};
 use crate::backup::attachment::Attachment;
@@ -99,11 +99,11 @@ impl Inspection<'_> {
         let target = if is_game(data_dir) { &restorer.local } else { &temporary };
         let (files, _) = Attachment::collect(home);
         let chain = [subject.copy(target, files.as_ref(), restorer.now)?];
-        backup::verify((target, &chain), keypair)?;
+        let reached = backup::verify((target, &chain), keypair)?.reached;
         Restore::plan(home, (target, &chain), keypair, true)?.run()?;
         files::ignore_missing(files::remove_dir_all(&scratch))
             .map_err(BackupError::at(&scratch, "remove"))?;
-        if voteless_role(data_dir, genesis, subject.origin())?.is_some_and(Role::is_sole) {
+        if reached.header.height.0 > 0 && Role::of(&reached, keypair.peer()).is_sole() {
             accept_loss(data_dir)?;
         }
         Ok(())

@@ -43,6 +43,8 @@ pub struct Guide<'a> {
     pub has_peers: bool,
     /// Whether the node is isolated, which a printed start must keep it.
     pub is_isolated: bool,
+    /// Whether a trial node replays the journal. A command that starts a node from it needs none.
+    pub replays: bool,
     /// The current time, in Unix seconds.
     pub now: u64,
     /// The notation of commands.
@@ -153,7 +155,9 @@ impl Guide<'_> {
     }
 
     pub(super) fn advise(&self, key: Key<'_>) -> Result<Advice, Unusable> {
-        Restorer::new(self.data_dir, self.backup, self.now).survey(key).map(Advice::of)
+        Restorer::new(self.data_dir, self.backup, self.now)
+            .survey(key, self.replays)
+            .map(Advice::of)
     }
 
     /// Turns `advice` into steps. `source` is the place from which this command has restored.

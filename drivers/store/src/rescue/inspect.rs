@@ -7,10 +7,7 @@ use std::path::Path;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::event::Record;
 use bitcraps_protocol::identity::{Keypair, PeerId};
-use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::node::Node;
 
 use super::blocks::{self, Source};
 use super::facts::{
@@ -19,10 +16,12 @@ use super::facts::{
 use super::state::GameState;
 use super::{Problem, is_game, markers, merge, set_aside};
 use crate::backup::attachment::{Attachment, NETWORK_KEYS};
-use crate::backup::{self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable};
+use crate::backup::{
+    self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable, Verified,
+};
 use crate::data_dir::DataDir;
 use crate::data_dir::layout::{self, Scope};
-use crate::journal::{self, Aside, JournalError, Loss, Origin, Recovery, Scanner, Tip, tips};
+use crate::journal::{self, Aside, JournalError, Loss, Origin, Reached, Scanner, Tail, Tip, tips};
 use crate::{files, history};
 
 type ReadJournal = fn(&DataDir, &Genesis, Origin) -> Result<Journal, JournalError>;
@@ -120,23 +119,18 @@ impl<'a> Restorer<'a> {
     /// Inspects the game for a chain of backups that the operator has chosen.
     pub(super) fn inspect_backups(
         &'a self,
-        genesis: &Genesis,
+        Verified { genesis, reached, .. }: &Verified,
         keypair: &'a Keypair,
         (target, chain): (&dyn Target, &[Backup]),
     ) -> Result<Inspection<'a>, BackupError> {
         // The journal is about to be replaced, so one that cannot be diagnosed is only damaged.
         let read: ReadJournal = |data_dir, genesis, origin| {
-            Journal::read(data_dir, genesis, origin).or_else(|_| {
-                let heights = Journal::measure(data_dir, origin)?;
-                Ok(Journal { problem: Some(Problem::Damaged), ..heights })
-            })
+            Journal::read(data_dir, genesis, origin).or_else(|_| Journal::damaged(data_dir, origin))
         };
         let mut inspection = self.inspect_directory(genesis.clone(), keypair, None, read)?;
-        // The backups of larger networks are too costly to read once more.
         let hosts = is_founder(genesis, keypair.peer())
             && !inspection.facts.is_game
-            && journal::start(genesis, Records::open(target, chain, keypair))
-                .is_ok_and(|node| Role::of(&node, keypair.peer()).hosts);
+            && reached.hosts.contains(&keypair.peer());
         inspection.read_copies(&inspection.catalogs()?, Some((target, chain)), hosts)?;
         Ok(inspection)
     }
@@ -268,32 +262,55 @@ impl Occupant {
 }
 
 impl Journal {
+    /// Reads the journal as a start would.
     pub(super) fn read(
         data_dir: &DataDir,
         genesis: &Genesis,
         origin: Origin,
     ) -> Result<Self, JournalError> {
+        Self::check(data_dir, genesis, origin, true)
+    }
+
+    /// Verifies the journal's checksums. A trial node `replays` it on request, and after a restore,
+    /// to find the key's role.
+    pub(super) fn check(
+        data_dir: &DataDir,
+        genesis: &Genesis,
+        origin: Origin,
+        replays: bool,
+    ) -> Result<Self, JournalError> {
         let directory = journal::directory(data_dir.directory());
-        let mut found = Self::measure(data_dir, origin)?;
+        let tail = Tail::read(&directory, origin).and_then(|tail| {
+            let reached = (replays || tail.is_voteless).then(|| tail.replay(genesis));
+            Ok((reached.transpose()?, tail))
+        });
+        let (reached, tail) = match tail {
+            Err(error) if error.is_damage() => return Self::damaged(data_dir, origin),
+            tail => tail?,
+        };
+        let mut found = Self::at(tail.height, data_dir, origin)?;
         let is_prepared = || journal::is_prepared_for(&directory, origin.peer).unwrap_or_default();
-        if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
-            found.problem = Some(Problem::Damaged);
-        } else if journal::origin(&directory)?.is_none() && !is_prepared() {
+        if journal::origin(&directory)?.is_none() && !is_prepared() {
             found.problem = Some(Problem::Missing);
         } else if found.height > Height(0) {
-            found.voteless = voteless_role(data_dir, genesis, origin)?;
-        } else if Recovery::open(&directory, origin)?.opened().journal_lost {
+            let reached = reached.filter(|it| tail.is_voteless && it.header.height > Height(0));
+            found.voteless = reached.map(|reached| Role::of(&reached, origin.peer));
+        } else if tail.is_after_loss {
             found.problem = Some(Problem::Empty);
         }
         Ok(found)
     }
 
-    /// Reads only the heights.
-    fn measure(data_dir: &DataDir, origin: Origin) -> Result<Self, JournalError> {
-        let directory = journal::directory(data_dir.directory());
-        let mut found =
-            Self { height: journal::highest_block(&directory, origin)?, ..Self::default() };
-        for path in Aside::Damaged.list(&directory)? {
+    /// Reads only the heights of a journal from which no node can start.
+    fn damaged(data_dir: &DataDir, origin: Origin) -> Result<Self, JournalError> {
+        let height = journal::highest_block(&journal::directory(data_dir.directory()), origin)?;
+        Ok(Self { problem: Some(Problem::Damaged), ..Self::at(height, data_dir, origin)? })
+    }
+
+    /// Describes a journal of this `height`, with the journals that were moved aside.
+    fn at(height: Height, data_dir: &DataDir, origin: Origin) -> Result<Self, JournalError> {
+        let mut found = Self { height, ..Self::default() };
+        for path in Aside::Damaged.list(&journal::directory(data_dir.directory()))? {
             match journal::highest_block(&path, origin) {
                 Ok(height) => found.earlier_height = found.earlier_height.max(height),
                 // It must not stop a game whose journal works.
@@ -305,39 +322,10 @@ impl Journal {
 }
 
 impl Role {
-    pub(super) fn of(node: &Node, peer: PeerId) -> Self {
-        let endpoints = node.validator_endpoints();
-        let validators = endpoints.contains_key(&peer).then_some(endpoints.len());
-        Self { validators, hosts: node.state().game(&peer).is_some() }
+    pub(super) fn of(Reached { validators, hosts, .. }: &Reached, peer: PeerId) -> Self {
+        let validators = validators.contains(&peer).then_some(validators.len());
+        Self { validators, hosts: hosts.contains(&peer) }
     }
-}
-
-/// Returns the key's role if the journal has blocks, but replaces a lost one and has no vote since.
-pub(super) fn voteless_role(
-    data_dir: &DataDir,
-    genesis: &Genesis,
-    origin: Origin,
-) -> Result<Option<Role>, JournalError> {
-    let directory = journal::directory(data_dir.directory());
-    let mut recovery = Recovery::open(&directory, origin)?;
-    let is_vote = |record: Record| {
-        matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Vote(_) | Entry::Overridden))
-    };
-    if !recovery.opened().journal_lost || recovery.any(is_vote) {
-        return Ok(None);
-    }
-    let node = trial_node(genesis, Recovery::open(&directory, origin)?);
-    match node {
-        Some(node) if node.header().height.0 > 0 => Ok(Some(Role::of(&node, origin.peer))),
-        Some(_) | None => Ok(None),
-    }
-}
-
-/// Starts a node from the blocks of a journal, without its votes.
-pub(super) fn trial_node(genesis: &Genesis, records: Recovery) -> Option<Node> {
-    let is_chain =
-        |record: &Record| Entry::from_bytes(&record.bytes).is_ok_and(|entry| entry.proves_itself());
-    journal::start(genesis, records.filter(is_chain)).ok()
 }
 
 /// Returns whether `peer` is the only validator of `genesis`.

@@ -13,7 +13,6 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::execute::{accept_loss, remove_file, write_file};
 use super::facts::Role;
-use super::inspect::voteless_role;
 use super::set_aside::IDENTITY;
 use super::state::GameState;
 use super::{Restorer, blocks, is_game, record_file};
@@ -163,7 +162,8 @@ impl<'a> Staging<'a> {
         let target = Directory::new(&self.path);
         let chain = backup::list(&target)?.backups;
         let [last] = &chain[..] else { return Err(ImportError::NoBackup) };
-        let backup::Verified { genesis, height, .. } = backup::verify((&target, &chain), keypair)?;
+        let backup::Verified { genesis, height, reached, .. } =
+            backup::verify((&target, &chain), keypair)?;
         let attachment = self.attachment(last, keypair)?;
         data_dir.check_network(last.origin.network)?;
         if own.is_some_and(|own| own != keypair.peer()) {
@@ -200,8 +200,7 @@ impl<'a> Staging<'a> {
         }
         // Even at the same height, the old journal lacks the votes from the other computer.
         restore.run()?;
-        let role = voteless_role(data_dir, &genesis, last.origin).map_err(BackupError::from)?;
-        if role.is_some_and(Role::is_sole) {
+        if height > Height(0) && Role::of(&reached, keypair.peer()).is_sole() {
             accept_loss(data_dir)?;
         }
         restorer.mark_game(&genesis, keypair)?;

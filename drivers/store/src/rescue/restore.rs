@@ -25,7 +25,7 @@ use super::{
 };
 use crate::Identity;
 use crate::backup::attachment::{Attachment, GROUP_LINK, NETWORK_KEYS};
-use crate::backup::{self, Backup, Branch, Target, Unusable};
+use crate::backup::{self, Backup, Branch, Target, Unusable, Verified};
 use crate::data_dir::layout::HOST_OPTIONS;
 use crate::journal::{self, Origin};
 
@@ -213,11 +213,11 @@ impl Restorer<'_> {
     /// first, so that a crash cannot leave a public network behind. Returns the warnings.
     pub fn restore_secrets(
         &self,
-        genesis: &Genesis,
+        verified: &Verified,
         keypair: &Keypair,
         backups: (&dyn Target, &[Backup]),
     ) -> Result<Vec<Message>, Unusable> {
-        let inspection = self.inspect_backups(genesis, keypair, backups)?;
+        let inspection = self.inspect_backups(verified, keypair, backups)?;
         let mut plan = plan::before_replacement(&inspection.facts);
         inspection.check(&plan)?;
         inspection.execute(&mut plan)?;
@@ -227,11 +227,11 @@ impl Restorer<'_> {
     /// Fails if [`restore_secrets`](Self::restore_secrets) would. It changes nothing.
     pub fn check_secrets(
         &self,
-        genesis: &Genesis,
+        verified: &Verified,
         keypair: &Keypair,
         backups: (&dyn Target, &[Backup]),
     ) -> Result<Vec<Message>, Unusable> {
-        let inspection = self.inspect_backups(genesis, keypair, backups)?;
+        let inspection = self.inspect_backups(verified, keypair, backups)?;
         let plan = plan::before_replacement(&inspection.facts);
         inspection.check(&plan)?;
         Ok(unread_warnings(&inspection.facts, &plan, "would move"))
@@ -523,7 +523,7 @@ impl Run<'_> {
         // A new restorer sees the restored record of the game's target.
         let Restorer { data_dir, configured, found, now, .. } = self.restorer;
         let restorer = Restorer { found, ..Restorer::new(data_dir, configured, now) };
-        let mut advice = Advice::of(restorer.survey(Key::Open(self.keypair))?);
+        let mut advice = Advice::of(restorer.survey(Key::Open(self.keypair), true)?);
         advice.survey.other_game = None;
         if advice.survey.stray.is_none() {
             advice.survey.stray = restorer.other_branch(origin)?;

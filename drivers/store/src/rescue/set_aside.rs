@@ -14,12 +14,12 @@ use bitcraps_protocol::identity::NetworkId;
 use zeroize::Zeroizing;
 
 use super::facts::Journal;
-use super::inspect::{is_founder, trial_node};
+use super::inspect::is_founder;
 use super::{Move, is_game};
 use crate::backup::{BackupError, Catalog, Directory};
 use crate::data_dir::layout::{self, Scope};
 use crate::data_dir::{AUDIT_DIRECTORY, DataDir};
-use crate::journal::{self, Aside, Origin, Recovery};
+use crate::journal::{self, Aside, Origin, Tail};
 use crate::{Identity, files, mount};
 
 pub(super) const PREFIX: &str = "set-aside";
@@ -57,18 +57,15 @@ pub(super) fn is_unjoined(data_dir: &DataDir) -> bool {
         {
             return None;
         }
-        let node = trial_node(&genesis, Recovery::open(&directory, origin).ok()?)?;
+        let reached = Tail::read(&directory, origin).ok()?.replay(&genesis).ok()?;
         let bots = files::entries(&home.join("bots")).ok()?;
         let own: Vec<_> = bots.iter().filter_map(|bot| key_in(bot)).chain([peer]).collect();
-        let state = node.state();
-        let members = state.games().flat_map(|(_, game)| game.members.keys().copied());
-        let mut players = state.accounts().map(|(player, _)| player).chain(members);
         let local = Directory::new(&data_dir.game_backups());
         Some(
-            players.all(|player| own.contains(&player))
-                && node.validator_endpoints().len() == 1
+            reached.players.iter().all(|player| own.contains(player))
+                && reached.validators.len() == 1
                 && Journal::read(data_dir, &genesis, origin).ok()?.problem.is_none()
-                && Catalog::open(&local, origin, 0).ok()?.height() <= node.header().height,
+                && Catalog::open(&local, origin, 0).ok()?.height() <= reached.header.height,
         )
     };
     Move::of(data_dir).is_none() && check().unwrap_or_default()

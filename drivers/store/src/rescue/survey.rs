@@ -32,7 +32,8 @@ pub enum Key<'a> {
 }
 
 impl Restorer<'_> {
-    pub(super) fn survey(&self, key: Key<'_>) -> Result<Survey, Unusable> {
+    /// Unless a trial node `replays` the journal, only its checksums are verified.
+    pub(super) fn survey(&self, key: Key<'_>, replays: bool) -> Result<Survey, Unusable> {
         let mut survey = Survey {
             facts: self.read_files([NETWORK_KEYS, BACKUP_TARGET].map(str::to_owned), None),
             moved: Move::of(self.data_dir),
@@ -49,7 +50,9 @@ impl Restorer<'_> {
         };
         match (peer, self.data_dir.genesis()) {
             _ if survey.moved.is_some() => {}
-            (Some(peer), Ok(genesis)) => self.survey_game(&mut survey, &genesis, peer, keypair)?,
+            (Some(peer), Ok(genesis)) => {
+                self.survey_game(&mut survey, &genesis, (peer, keypair), replays)?
+            }
             (None, _) | (_, Err(_)) => self.survey_vacancy(&mut survey, peer)?,
         }
         Ok(survey)
@@ -84,8 +87,8 @@ impl Restorer<'_> {
         &self,
         survey: &mut Survey,
         genesis: &Genesis,
-        peer: PeerId,
-        keypair: Option<&Keypair>,
+        (peer, keypair): (PeerId, Option<&Keypair>),
+        replays: bool,
     ) -> Result<(), Unusable> {
         let origin = Origin { network: genesis.network(), peer };
         let mut catalogs = Vec::new();
@@ -98,7 +101,7 @@ impl Restorer<'_> {
                 }
             }
         }
-        let mut own = Journal::read(self.data_dir, genesis, origin)?;
+        let mut own = Journal::check(self.data_dir, genesis, origin, replays)?;
         let claim = |it: &Catalog<'_>| keypair.map_or(it.height(), |key| it.played_height(key));
         let (height, heights) = (own.height, catalogs.iter().map(claim));
         survey.claimed_height = heights.fold(own.earlier_height, Height::max);

@@ -112,6 +112,7 @@ impl Service {
             ApiRequest::Hands(id) => {
                 Answer::lines(Lines::Hands(Box::new(HandFile::of(reader, id).await?)))
             }
+            ApiRequest::Dice(id, from) => Answer::of(&api::dice::find(reader, id, from).await?),
             ApiRequest::Receipt(table, round, player) => {
                 Answer::of(&api::receipt::find(reader, table, round, player).await?)
             }

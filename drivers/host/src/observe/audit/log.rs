@@ -106,8 +106,8 @@ pub(super) struct End {
 }
 
 impl End {
-    /// Finds the last complete line, and checks that `peer` can continue after it. It changes
-    /// nothing.
+    /// Finds the last complete line, and checks that `peer` has signed it. Earlier lines are left to
+    /// [`verify`](super::verify). It changes nothing.
     pub(super) fn find(
         data_dir: &Path,
         peer: PeerId,
@@ -117,14 +117,18 @@ impl End {
         access::directory(&directory).map_err(failed(&directory))?;
         let mut empty = Vec::new();
         for path in log_files(&directory)?.into_iter().rev() {
-            let bytes = complete_bytes(&path).map_err(failed(&path))?;
+            let (tail, bytes) = last_lines(&path).map_err(failed(&path))?;
             if bytes == 0 {
                 empty.push(path);
                 continue;
             }
-            let mut reader = Reader::open(&path, peer, network)?.up_to(bytes);
-            while reader.next()?.is_some() {}
-            let (number, previous) = (reader.next_number, reader.previous);
+            let read_from = |start| {
+                let mut reader = Reader::open(&path, peer, network)?.within(start..bytes)?;
+                while reader.next()?.is_some() {}
+                Ok((reader.next_number, reader.previous))
+            };
+            // Only the whole file tells which line is at fault.
+            let (number, previous) = read_from(tail).or_else(|_: AuditError| read_from(0))?;
             return Ok(Self { path, bytes, number, previous, empty });
         }
         let path = directory.join(file_name(0));
@@ -142,8 +146,9 @@ fn append_to(path: &Path) -> Result<File, AuditError> {
     file.and_then(|file| files::sync_name(path).map(|()| file)).map_err(failed(path))
 }
 
-/// Returns the length of a file without the lines that a crash has torn. Fails if it is not writable.
-fn complete_bytes(path: &Path) -> io::Result<u64> {
+/// Returns the offsets before and after the last two lines of a file, without those that a crash has
+/// torn. Fails if it is not writable.
+fn last_lines(path: &Path) -> io::Result<(u64, u64)> {
     let mut file = File::options().read(true).write(true).open(path)?;
     let length = file.metadata()?.len();
     let start = length.saturating_sub(LINE_BYTES);
@@ -163,6 +168,8 @@ fn complete_bytes(path: &Path) -> io::Result<u64> {
         tracing::warn!(%path, bytes, "a power cut has torn the audit log's end; a start drops it");
         tail.truncate(hole);
     }
-    let whole = tail.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
-    Ok(start + whole as u64)
+    let mut ends =
+        (0..tail.len()).rev().filter(|at| tail[*at] == b'\n').map(|at| start + at as u64 + 1);
+    let end = ends.next().unwrap_or(start);
+    Ok((ends.nth(1).unwrap_or(0), end))
 }

@@ -271,6 +271,23 @@ mod tests {
     }
 
     #[test]
+    fn opening_verifies_only_the_last_line_and_its_link() {
+        for (line, can_continue) in [(0, true), (7, true), (8, false), (9, false)] {
+            let directory = tempfile::tempdir().unwrap();
+            let open = || Log::open(directory.path(), keypair(), NETWORK);
+            let mut log = open().unwrap();
+            (0..10).for_each(|height| log.append(0, event(height)).unwrap());
+            let path = log_files(&directory.path().join(AUDIT_DIRECTORY)).unwrap().remove(0);
+            let text = fs::read_to_string(&path).unwrap();
+            fs::write(&path, text.replace(&format!("\"height\":{line}"), "\"height\":77")).unwrap();
+            let is_named =
+                |error| matches!(error, AuditError::Broken { line: at, .. } if at == line + 1);
+            assert_eq!(open().map(drop).map_err(is_named), can_continue.then_some(()).ok_or(true));
+            assert!(read(directory.path()).is_err_and(is_named), "line {line}");
+        }
+    }
+
+    #[test]
     fn pruned_log_reports_its_first_entry() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 12);

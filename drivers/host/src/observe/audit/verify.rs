@@ -1,7 +1,8 @@
 //! Reads and verifies the audit log.
 
 use std::fs::File;
-use std::io::{BufRead as _, BufReader, Read as _, Take};
+use std::io::{BufRead as _, BufReader, Read as _, Seek as _, SeekFrom, Take};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::identity::{NetworkId, PeerId};
@@ -47,9 +48,10 @@ pub(super) struct Reader {
     /// The current line number in the file, starting at 1.
     line: u64,
     pub(super) next_number: u64,
+    knows_number: bool,
     /// The hash of the previous line.
     pub(super) previous: Hash,
-    /// Whether `previous` is known. It is not for the first line of a file that is read alone,
+    /// Whether `previous` is known. It is not for the first line of a part that is read alone,
     /// whose signature is therefore not checked.
     knows_previous: bool,
 }
@@ -66,15 +68,20 @@ impl Reader {
             network,
             line: 0,
             next_number,
+            knows_number: true,
             previous: Hash::default(),
             knows_previous: next_number == 0,
         })
     }
 
-    /// Reads only the first `bytes` of the file.
-    pub(super) fn up_to(mut self, bytes: u64) -> Self {
-        self.lines.get_mut().set_limit(bytes);
-        self
+    /// Reads only these `bytes` of the file, which are whole lines.
+    pub(super) fn within(mut self, bytes: Range<u64>) -> Result<Self, AuditError> {
+        let file = self.lines.get_mut();
+        file.get_mut().seek(SeekFrom::Start(bytes.start)).map_err(failed(&self.path))?;
+        file.set_limit(bytes.end - bytes.start);
+        self.knows_number = bytes.start == 0;
+        self.knows_previous &= self.knows_number;
+        Ok(self)
     }
 
     /// The next entry and its line; `None` at the end of the file.
@@ -90,7 +97,7 @@ impl Reader {
             return Err(self.broken("the line is incomplete"));
         }
         let signed = Signed::parse(&line).map_err(|what| self.broken(what))?;
-        if signed.entry.number != self.next_number {
+        if self.knows_number && signed.entry.number != self.next_number {
             return Err(self.broken("the entry number is out of sequence"));
         }
         if self.knows_previous && !signed.is_by(self.peer, self.network, &self.previous) {
@@ -98,8 +105,8 @@ impl Reader {
                 self.broken("the signature does not match this node's key and the previous line")
             );
         }
-        self.knows_previous = true;
-        self.next_number += 1;
+        (self.knows_previous, self.knows_number) = (true, true);
+        self.next_number = signed.entry.number.saturating_add(1);
         self.previous = line::hash(&line);
         Ok(Some((signed.entry, line)))
     }

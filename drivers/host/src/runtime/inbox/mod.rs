@@ -20,6 +20,7 @@ use bitcraps_protocol::light::{Proven, Query, QueryError};
 use bitcraps_protocol::night::{Dossier, NightId, Record};
 use bitcraps_protocol::node::AnyNode;
 use bitcraps_protocol::receipt::Material;
+use bitcraps_store::journal::JournalError;
 use bytes::Bytes;
 
 use crate::runtime::contacts::Contacts;
@@ -93,6 +94,8 @@ pub enum Input {
     Query(NodeQuery),
     /// A request for the records of final blocks from this height on.
     Blocks(Height, Readout),
+    /// The journal could not read a block that the node has asked for.
+    Unreadable(Box<JournalError>),
     /// A light node's request for a proof from its peers.
     Prove(Query, ProofReply),
     /// A new observer of notices.
@@ -330,6 +333,7 @@ impl Input {
             | Self::Submit { .. }
             | Self::Query(_)
             | Self::Blocks(..)
+            | Self::Unreadable(_)
             | Self::Prove(..)
             | Self::Subscribe(_)
             | Self::Dialer(..)
@@ -357,6 +361,7 @@ impl Input {
                     | Event::Tick
             ),
             Self::LinkUp(_)
+            | Self::Unreadable(_)
             | Self::FollowNight(_)
             | Self::AddRecords(_)
             | Self::PublishRecord(_)
@@ -529,7 +534,7 @@ mod tests {
                 Input::LinkUp(up) => format!("{} up", up.link),
                 Input::Submit { .. } => "submit".into(),
                 Input::Query(_) => "query".into(),
-                Input::Blocks(..) => "blocks".into(),
+                Input::Blocks(..) | Input::Unreadable(_) => "blocks".into(),
                 Input::Prove(..) => "prove".into(),
                 Input::Subscribe(_) => "subscribe".into(),
                 Input::Dialer(transport, _) => format!("dialer {transport}"),

@@ -2,14 +2,15 @@
 //! notices.
 
 use bitcraps_api::submission_answer;
-use bitcraps_protocol::event::{Action, CloseReason, Endpoint, Event, LinkId, Notice};
+use bitcraps_protocol::event::{Action, CloseReason, Endpoint, Event, LinkId, Notice, RecordKey};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::HaltCause;
-use bitcraps_store::journal::Background;
+use bitcraps_store::journal::{Background, OnPage, PageRequest};
 
 use super::Loop;
 use crate::runtime::endpoint::lasting_address;
 use crate::runtime::host::{Exit, FailureKind};
+use crate::runtime::inbox::Input;
 use crate::runtime::{contacts, displacement, old_branch};
 use crate::sys::clock;
 
@@ -41,11 +42,7 @@ impl Loop {
                 self.journal().append(position, record)?;
                 self.recorder.appended(self.clock.now(), position);
             }
-            Action::Load { key } => {
-                let _call = self.disk.begin();
-                let bytes = self.journal().whole()?.load(key)?;
-                self.completions.push(Event::Loaded { key, bytes });
-            }
+            Action::Load { key } => return self.load(key),
             Action::Dial { endpoint } => self.dial(endpoint),
             Action::Close { link, reason } => {
                 self.inbox.close_link(link);
@@ -81,6 +78,19 @@ impl Loop {
             }
         }
         Ok(())
+    }
+
+    fn load(&mut self, key: RecordKey) -> Result<(), Exit> {
+        let (RecordKey::Block(from), shared) = (key, self.shared.clone());
+        let on_page: OnPage = Box::new(move |page| match page {
+            Ok(mut page) => {
+                let bytes = page.pop().filter(|(height, _)| *height == from).map(|it| it.1);
+                shared.complete(Event::Loaded { key, bytes });
+            }
+            Err(error) => shared.deliver(Input::Unreadable(Box::new(error))),
+        });
+        let _call = self.disk.begin();
+        Ok(self.journal().read(PageRequest { from, blocks: 1, bytes: 0, on_page })?)
     }
 
     /// Calls those who wait for the result in `notice`, if it is one. Returns whether any did.

@@ -1,12 +1,11 @@
 //! Passes the inbox's inputs to the node: events, new links, commands and queries.
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{Command, Direction, Event, RecordKey};
+use bitcraps_protocol::event::{Command, Direction, Event};
 use bitcraps_protocol::light::Query;
 use bitcraps_protocol::night::{Dossier, NightId, Record};
 use bitcraps_protocol::node::AnyNode;
-use bitcraps_store::journal::Journal;
-use bytes::Bytes;
+use bitcraps_store::journal::{OnPage, PageRequest};
 
 use super::Loop;
 use crate::runtime::condition::standing;
@@ -33,9 +32,14 @@ impl Loop {
             Input::Blocks(from, readout) => {
                 if let Some(journal) = &mut self.journal {
                     let _call = self.disk.begin();
-                    readout(read_blocks(journal.whole()?, from));
+                    // The node itself does not need these blocks, so an error does not stop it.
+                    let on_page: OnPage =
+                        Box::new(|page| readout(page.map_err(|it| it.to_string())));
+                    let (blocks, bytes) = (PAGE_BLOCKS, PAGE_BYTES);
+                    journal.read(PageRequest { from, blocks, bytes, on_page })?;
                 }
             }
+            Input::Unreadable(error) => return Err((*error).into()),
             Input::Subscribe(observer) => {
                 if self.observers.len() < MAX_OBSERVERS {
                     self.observers.push(observer);
@@ -158,20 +162,4 @@ impl Loop {
         }
         self.perform()
     }
-}
-
-/// Reads a page of final block records. The node itself does not need them, so a read error goes
-/// to the caller and does not stop the node.
-fn read_blocks(journal: &mut Journal, from: Height) -> Result<Vec<(Height, Bytes)>, String> {
-    let (mut blocks, mut size) = (Vec::new(), 0);
-    for height in journal.heights(from, PAGE_BLOCKS) {
-        let key = RecordKey::Block(height);
-        let Some(bytes) = journal.load(key).map_err(|error| error.to_string())? else { break };
-        size += bytes.len();
-        blocks.push((height, bytes));
-        if size > PAGE_BYTES {
-            break;
-        }
-    }
-    Ok(blocks)
 }

@@ -1,8 +1,8 @@
 //! The event loop: passes events to the node and performs its actions.
 //!
 //! Each turn takes a batch from the inbox, handles each input, and then requests one journal sync
-//! for the whole batch. Only a full node has a journal. A background thread waits for the disk, so
-//! that messages are relayed meanwhile. [`Workers`] verify its signatures and encode its snapshots.
+//! for the whole batch. Only a full node has a journal. Background threads sync it and read its
+//! blocks, so that messages are relayed meanwhile. [`Workers`] verify signatures and encode snapshots.
 
 mod actions;
 mod inputs;

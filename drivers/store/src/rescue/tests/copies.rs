@@ -109,7 +109,8 @@ fn nights_of_another_branch_return_only_with_its_blocks() {
         restorer.restore(genesis, keypair).unwrap();
         assert_eq!(game.text("nights"), "current");
         let chain = from_ref(&abandoned);
-        restorer.restore_secrets(genesis, keypair, (&game.target, chain)).unwrap();
+        let verified = crate::backup::verify((&game.target, chain), keypair).unwrap();
+        restorer.restore_secrets(&verified, keypair, (&game.target, chain)).unwrap();
         assert_eq!(game.text("nights"), "abandoned");
     }
 }

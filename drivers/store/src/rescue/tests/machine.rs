@@ -112,11 +112,11 @@ impl Machine {
     /// Returns the last block in the journal, if a node can start from it.
     pub(super) fn stored_tip(&self) -> Option<Header> {
         let mut recovery = Recovery::open(&self.journal(), self.origin()).ok()?;
-        let chain = recovery
+        let mut chain = recovery
             .by_ref()
             .filter(|record| Entry::from_bytes(&record.bytes).unwrap().proves_itself());
-        let node = journal::start(&self.genesis, chain).ok()?;
-        recovery.verified().ok().map(|_| *node.header())
+        let reached = journal::start(&self.genesis, &mut chain).ok()?;
+        recovery.verified().ok().map(|_| reached.header)
     }
 
     /// Returns the hashes of `tip` and its ancestors, by height.

@@ -71,6 +71,7 @@ fn guide(data_dir: &DataDir, now: u64) -> Guide<'_> {
         typed_host: None,
         has_peers: false,
         is_isolated: false,
+        replays: true,
         now,
         shell,
     }
@@ -565,7 +566,8 @@ fn backup_replaces_a_journal_that_cannot_be_diagnosed() {
     let Machine { data_dir, genesis, keypair, .. } = &game.machine;
     assert!(facts::Journal::read(data_dir, genesis, game.machine.origin()).is_err());
     let plan = Restore::plan(data_dir.directory(), (&game.target, &chain), keypair, true).unwrap();
-    game.restorer().restore_secrets(genesis, keypair, (&game.target, &chain)).unwrap();
+    let verified = backup::verify((&game.target, &chain), keypair).unwrap();
+    game.restorer().restore_secrets(&verified, keypair, (&game.target, &chain)).unwrap();
     assert_eq!(plan.run().unwrap(), Height(5));
 }
 

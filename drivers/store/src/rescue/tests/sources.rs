@@ -235,9 +235,10 @@ fn backup_restore_marks_a_game_before_it_writes_the_journal() {
     let home = DataDir::new(&root.path().join("new"));
     import_key(&home, &real, ExistingKey::Keep).unwrap();
     let restorer = Restorer::new(&home, Some(&target), NOW);
-    restorer.check_secrets(&real.genesis, &real.keypair, (&target, &chain)).unwrap();
+    let verified = backup::verify((&target, &chain), &real.keypair).unwrap();
+    restorer.check_secrets(&verified, &real.keypair, (&target, &chain)).unwrap();
     assert!(!is_game(&home));
-    restorer.restore_secrets(&real.genesis, &real.keypair, (&target, &chain)).unwrap();
+    restorer.restore_secrets(&verified, &real.keypair, (&target, &chain)).unwrap();
     assert!(is_game(&home));
 }
 

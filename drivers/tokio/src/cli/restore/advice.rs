@@ -7,6 +7,8 @@ use std::path::Path;
 use bitcraps_api::{CauseCode, Code, RequestError};
 use bitcraps_host::api::CheckView;
 use bitcraps_host::config::{Settings, Source};
+use bitcraps_host::launch::LaunchError;
+use bitcraps_host::runtime::StartError;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_store::Identity;
 use bitcraps_store::backup::Target;
@@ -20,6 +22,7 @@ use bitcraps_store::rescue::{
 use bitcraps_store::role::Role;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio_node::backup::{target, unix_seconds};
+use bitcraps_tokio_node::runtime::RunError;
 
 use super::backup_wait;
 use crate::cli::exit::{Unsafe, Usage, cause, sentence};
@@ -38,6 +41,7 @@ pub(crate) fn guide(data_dir: &DataDir) -> Guide<'_> {
         typed_host: None,
         has_peers: false,
         is_isolated: false,
+        replays: true,
         now: unix_seconds(),
         shell,
     }
@@ -100,7 +104,8 @@ pub(crate) fn start(
         let _lock = Lock::take(&config.data_dir.value)?;
         let typed_host = shell::typed_without("--accept-lost-journal").filter(|_| start.hosts);
         let warnings = consult(config, |guide| {
-            Guide { typed_host, ..guide.clone() }.start(keypair, start, declared)
+            // If the node then rejects its journal, `explain` gives the next step.
+            Guide { typed_host, replays: false, ..guide.clone() }.start(keypair, start, declared)
         })?;
         warn(&warnings);
         let data_dir = DataDir::new(&config.data_dir.value);
@@ -125,6 +130,11 @@ pub(crate) fn warn(warnings: &[impl Display]) {
 /// Returns the next step of a stopped game or a new directory, or `None` for other nodes. It needs
 /// no prompt, and leaves errors to the command that asks.
 pub(crate) fn if_stopped(config: &Settings) -> Option<Notice> {
+    examine(config, true)
+}
+
+/// Like [`if_stopped`]. Unless it `replays` the journal, it verifies only the checksums.
+fn examine(config: &Settings, replays: bool) -> Option<Notice> {
     let home = &config.data_dir.value;
     // The journal of a running node is not read.
     if matches!(Lock::check(home), Err(LockError::Held { .. })) || !applies(config) {
@@ -138,7 +148,8 @@ pub(crate) fn if_stopped(config: &Settings) -> Option<Notice> {
         (None, Some(outside)) => Key::Sealed(outside.address.peer),
         (None, None) => Key::Missing,
     };
-    backup_wait::comparing(config, || consult(config, |guide| guide.next(key))).ok()
+    let next = |guide: &Guide<'_>| Guide { replays, ..guide.clone() }.next(key);
+    backup_wait::comparing(config, || consult(config, next)).ok()
 }
 
 fn applies(config: &Settings) -> bool {
@@ -164,11 +175,17 @@ fn needs_genesis(config: &Settings) -> bool {
     data_dir.has_genesis() || config.found.value.is_empty() && Role::of(&data_dir) != Role::Relay
 }
 
-/// Adds the next step to the error of a stopped node, or of an identity that cannot be opened.
+/// Adds the next step to the error of a stopped node, of a game whose journal is rejected, or of an
+/// identity that cannot be opened.
 pub(crate) fn explain(config: &Settings, error: anyhow::Error) -> anyhow::Error {
     let home = &config.data_dir.value;
     if let Some(step) = error.downcast_ref().and_then(|error| identity_step(home, error)) {
         return with_step(error, &step);
+    }
+    if let Some(RunError::Launch(LaunchError::Start(StartError::Refused(_)))) = error.downcast_ref()
+        && let Some(notice) = if_stopped(config).filter(|it| it.problem() == Some(Problem::Damaged))
+    {
+        return Unsafe(notice.to_string()).into();
     }
     // The latter is the cause when the data directory is in use.
     let causes = [CauseCode::NODE_UNREACHABLE, CauseCode::UNSAFE_TO_CONTINUE];
@@ -239,11 +256,12 @@ pub(crate) fn warning_checks(warnings: &[impl Display]) -> impl Iterator<Item = 
 /// Adds the next step of a stopped game to the `checks` of `doctor`, and gives it to the failed
 /// checks that have the same cause.
 pub(crate) fn amend_checks(config: &Settings, checks: &mut Vec<CheckView>) {
-    let Some(notice) = if_stopped(config) else { return };
+    let can_start = checks.iter().any(|check| check.name == "node" && check.ok);
+    let Some(notice) = examine(config, !can_start) else { return };
     checks.extend(warning_checks(&notice.warnings));
     let step = &notice.steps.to_string();
     let Some(Diagnosis { problem, description }) = &notice.diagnosis else {
-        if checks.iter().any(|check| check.name == "node" && check.ok) {
+        if can_start {
             checks.push(CheckView::passed("next step", step));
         }
         return;

@@ -192,7 +192,7 @@ impl Full {
             self.privacy.index_block(&block);
             let Block { header, body, .. } = block;
             recovered.bytes -= body.len();
-            self.chain.check(&header, &body).map_err(|invalid| {
+            self.chain.replay(&header, &body).map_err(|invalid| {
                 let height = header.height;
                 StartError(format!(
                     "the journal's block of height {height} is not valid: {invalid}"

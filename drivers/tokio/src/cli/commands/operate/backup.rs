@@ -114,11 +114,11 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             }
             let restorer = Restorer::new(&data_dir, Some(&*target), unix_seconds());
             if dry_run {
-                advice::warn(&restorer.check_secrets(genesis, &keypair, backups)?);
+                advice::warn(&restorer.check_secrets(&intact.verified, &keypair, backups)?);
                 let source = (&*target, &keypair);
                 return print_verified(&intact, source, Some(&plan), false, None, output);
             }
-            let warnings = restorer.restore_secrets(genesis, &keypair, backups)?;
+            let warnings = restorer.restore_secrets(&intact.verified, &keypair, backups)?;
             advice::warn(&warnings);
             if !data_dir.has_genesis() {
                 data_dir.adopt(genesis)?;

@@ -319,7 +319,7 @@ impl Program {
         let plan = Restore::plan(data_dir.directory(), basis, &keypair, replace)?;
         let restorer = Restorer::new(data_dir, Some(target), self.now);
         self.interrupt();
-        restorer.restore_secrets(genesis, &keypair, basis)?;
+        restorer.restore_secrets(&intact.verified, &keypair, basis)?;
         data_dir.adopt(genesis)?;
         plan.run()?;
         restorer.mark_game(genesis, &keypair)?;

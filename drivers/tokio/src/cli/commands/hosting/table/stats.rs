@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use anyhow::Context as _;
-use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Dice;
 use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
@@ -66,25 +65,17 @@ struct Outcome {
 }
 
 pub(crate) async fn run(client: &Client, table: u32, output: Output) -> anyhow::Result<()> {
-    let (mut counts, mut from, mut first, mut last) = (Counts::new(), 1, None, 0);
-    let mut history = None;
-    loop {
-        let page = client.blocks(from).await?;
-        let history = history.get_or_insert_with(|| page.history());
-        let blocks = page.read(history).context("the node sent malformed blocks")?;
-        for (header, body) in blocks {
-            first.get_or_insert(header.height.0);
-            last = header.height.0;
-            for (at, _, dice) in history.note(&header, &body) {
-                if at == TableId(table) {
-                    counts.add(dice);
-                }
-            }
+    let (mut counts, mut next, mut first, mut last) = (Counts::new(), Some(0), None, 0);
+    while let Some(from) = next {
+        let page = client.dice(table, from).await?;
+        if let Some([lowest, highest]) = page.heights {
+            first.get_or_insert(lowest);
+            last = highest;
         }
-        match page.next {
-            Some(next) => from = next,
-            None => break,
+        for [first, second] in page.dice {
+            counts.add(Dice::new(first, second).context("the node sent invalid dice")?);
         }
+        next = page.next;
     }
     let stats = counts.stats(table, first.unwrap_or(0), last);
     output.answer(&stats, || words(&stats))?;
