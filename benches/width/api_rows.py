@@ -4,10 +4,11 @@ from actions import events, get, requests
 from baselines import JQ, JQ_LINES, NOT_FOUND, PASS, REQUEST, SHA256, TAIL
 from bench import Trial
 from nodes import Connection
-from rows import Row
+from rows import Reason, Row
 from steps import payment, tonight
 
 READ = REQUEST + JQ
+EXECUTION = Reason(10, "Events are not stored: the node executes each block again to get them.")
 
 
 def read(route: str, path: str | None = None, detail: str = "") -> Row:
@@ -60,10 +61,10 @@ ROWS = [
     Row("GET /v1/metrics", get("/v1/metrics"), REQUEST + JQ_LINES),
     first_line("/v1/life"),
     first_line("/v1/events?snapshot=true"),
-    Row("GET /v1/blocks, one old page", get("/v1/blocks?from=1", batch=1), READ, once=True),
+    Row("GET /v1/blocks, one old page", get("/v1/blocks?from={dana_height}", batch=1), READ, once=True),
     all_pages("/v1/blocks", 1),
     all_pages("/v1/history/pages", 0),
-    Row("GET /v1/events, whole chain", events(lambda _: 0), SHA256 + JQ, once=True, reads_chain=True),
+    Row("GET /v1/events, whole chain", events(lambda _: 0), SHA256 + JQ, EXECUTION, once=True, reads_chain=True),
     Row(
         "GET /v1/tables/{table}/hands, late table",
         get("/v1/tables/{late_table}/hands", batch=1),

@@ -13,16 +13,17 @@ from nodes import Connection, Node
 from processes import BenchError, Process, tool
 from rows import CHEAP, Baseline, Sample
 
-REPEATS = 7
-# Smaller input is repeated up to this size, so that a tool's start does not hide the cost of the work.
+REPEATS = 5
+# A baseline that costs fewer CPU seconds is measured again beside each row, because such times vary with the load.
+TINY = 0.002
 MIN_INPUT_BYTES = 1_000_000
 
 
 def baseline(name: str, action: Action) -> Baseline:
-    """Makes a baseline of the cheapest repetition of an action. It is measured once for each game."""
+    """Makes a baseline of the cheapest repetition of an action."""
 
     def measure(bench: Bench, _: bytes) -> float:
-        if name not in bench.baselines:
+        if bench.baselines.get(name, 0) < TINY:
             costs: list[float] = []
             while len(costs) < REPEATS and sum(costs) < 2 * CHEAP and not (costs and action is idle_host):
                 with Trial(bench) as trial:
@@ -45,8 +46,8 @@ def curl(trial: Trial) -> Sample:
         return Sample(meter.cost())
 
 
-def hash_journal(trial: Trial) -> Sample:
-    return other_program("sha256sum", *trial.game.journal())(trial)
+def hashing(segments: slice) -> Action:
+    return lambda trial: other_program("sha256sum", *trial.game.journal()[segments])(trial)
 
 
 def transfer(connection: Connection, trial: Trial) -> bytes:
@@ -56,6 +57,17 @@ def transfer(connection: Connection, trial: Trial) -> bytes:
 
 def new_host(trial: Trial) -> Node:
     return Node.host(trial.program, trial.directory / "new")
+
+
+def plain_node(trial: Trial, directory: Path) -> Node:
+    return Node(trial.program, directory, "node", "--listen", "127.0.0.1:0", "--web", "off")
+
+
+def restart_new_game(trial: Trial) -> Sample:
+    host = new_host(trial)
+    host.ready()
+    host.process.interrupt()
+    return start(lambda trial: plain_node(trial, host.directory), until_idle=False)(trial)
 
 
 def filtering(name: str, *words: str) -> Callable[[Bench, bytes], float]:
@@ -71,8 +83,11 @@ def filtering(name: str, *words: str) -> Callable[[Bench, bytes], float]:
             return 0
         if name not in bench.baselines:
             bench.baselines[name] = min(run(bench, b"") for _ in range(3))
-        copies = 1 + MIN_INPUT_BYTES // len(content)
-        return max(0, run(bench, (content + b"\n") * copies) - bench.baselines[name]) / copies
+        empty, copies = bench.baselines[name], 1 + MIN_INPUT_BYTES // len(content)
+        # The input is repeated until the noise of the tool's start cannot hide the work.
+        while (work := run(bench, (content + b"\n") * copies) - empty) < 2 * empty:
+            copies *= 3
+        return work / copies
 
     return measure
 
@@ -100,10 +115,13 @@ def snapshot_before(height: int) -> int:
 
 GIT = baseline("`git --version`", other_program("git", "--version"))
 CURL = baseline("`curl` of one request", curl)
-SHA256 = baseline("`sha256sum` of the journal", hash_journal)
+SHA256 = baseline("`sha256sum` of the journal", hashing(slice(None)))
+SHA256_TAIL = baseline("`sha256sum` of the last two segments", hashing(slice(-2, None)))
 JQ = Baseline("`jq` on the output", filtering("jq", "--compact-output", "."))
 # For output that is not JSON.
 JQ_LINES = Baseline("`jq -R` on the output", filtering("jq", "--raw-input", "."))
+# A thousand hands have about 8,500 rolls.
+JQ_ROLLS = Baseline("`jq` on a line per roll", lambda bench, _: JQ.measure(bench, b'{"dice":[3,4]}\n' * 8500))
 AUDIT_CHECKS = signatures("a signature check per audit line", audit_lines)
 # The dice's BLS signature takes two pairings, which cost about as much as ten of OpenSSL's checks.
 ROLL_CHECKS = signatures("ten signature checks per roll", lambda bench: 10 * bench.game.facts.tournament_rolls)
@@ -115,6 +133,7 @@ NOT_FOUND = baseline("a request for an unknown path", get("/v1/unknown", status=
 REQUEST = baseline("a trivial request", get("/v1/health/live"))
 TRANSFER = baseline("a transaction", requests(transfer))
 NEW_HOST = baseline("the start of a new game", start(new_host, until_idle=True))
+RESTART = baseline("the restart of a new game's node", restart_new_game)
 IDLE_HOST = baseline("the idle host", idle_host)
 
 # A pass reads and executes blocks, and reports their events.

@@ -11,6 +11,7 @@ from baselines import (
     IDLE_HOST,
     JQ,
     JQ_LINES,
+    JQ_ROLLS,
     NEW_HOST,
     ONE_ROLL_CHECKS,
     PASS,
@@ -21,10 +22,11 @@ from baselines import (
     VERSION,
 )
 from bench import Step
-from rows import Baseline, Row
-from steps import crowd, end_night, hands, host_address, line_bet, newcomer, payment, printed, tonight
+from rows import Baseline, Reason, Row
+from steps import crowd, end_night, hands, host_address, line_bet, newcomer, old_roll, payment, printed, tonight
 
 WRITE = HEALTH + TRANSFER
+CLOCK = Reason(6, "It includes the host, which also answers its requests, and it redraws a clock every second.")
 SIT, STAND = "host: sit {tonight}", "host: stand {tonight}"
 BEN_SITS, BEN_STANDS = "ben: sit {tonight}", "ben: stand {tonight}"
 BET, DOWN = "host: bet {late_table} place 6 6", "host: down {late_table} place 6"
@@ -52,12 +54,14 @@ WITHOUT_GAME = [
     offline("--help"),
     offline("completions", "bash"),
     offline("man"),
-    offline("man, all pages", "--out pages"),
+    replace(
+        offline("man, all pages", "--out pages"), reason=Reason(12, "It writes a page for each of over 100 commands.")
+    ),
     offline("manual, a page", "--text game-night"),
     offline("manual, a search", "--text forgot my pasword"),
     offline("odds, one bet", "place 6"),
     offline("odds, all bets"),
-    offline("hand simulate, 1,000 hands", "3-point molly --hands 1000 --seed 1 --threads 1"),
+    offline("hand simulate, 1,000 hands", "3-point molly --hands 1000 --seed 1 --threads 1", VERSION + JQ_ROLLS),
     Row("hand play, 2,000 rolls", command("empty: hand play hands"), VERSION + JQ, before=[hands], grows=False),
     offline("export-page", "page"),
     offline("config template"),
@@ -73,8 +77,8 @@ READS = [
     read("history, all as text", "--since 2020-01-01", HEALTH + JQ_LINES),
     read("history, of a guest", "--player ben"),
     read("standings"),
-    read("standings, all nights", "--nights --csv"),
-    read("standings, of the tournament", "--night 2"),
+    read("standings, all nights", "--nights --csv", HEALTH + TAIL),
+    read("standings, of the tournament", "--night 2", HEALTH + TAIL),
     read("game show"),
     read("game key-copies"),
     read("game host-link"),
@@ -91,8 +95,8 @@ READS = [
     Row("table watch, first output", follower("host: table watch {late_table}", "."), HEALTH),
     Row("play, --plain", command("host: play --plain {late_table}", text="quit\n"), HEALTH),
     Row("play, first screen", screen("host: play {late_table}", b"late", is_idle=False), HEALTH),
-    Row("play, idle", screen("host: play {late_table}", b"late", is_idle=True), IDLE_HOST, once=True),
-    Row("receipt, old roll", command("host: receipt {long_table}:2"), HEALTH + TAIL, once=True),
+    Row("play, idle", screen("host: play {late_table}", b"late", is_idle=True), IDLE_HOST, CLOCK, once=True),
+    Row("receipt, old roll", command("host: receipt {long_table}:{roll}"), HEALTH + TAIL, before=[old_roll], once=True),
     Row("hand export, late table", command("host: hand export {late_table}"), HEALTH + TAIL, once=True),
     Row(
         "hand export, long table", command("host: hand export {long_table}"), HEALTH + PASS, once=True, reads_chain=True

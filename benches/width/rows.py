@@ -88,12 +88,17 @@ class Figure:
 
 def measure(row: Row, bench: Bench) -> Figure:
     """Measures a row and its baseline on one game."""
+    figure = attempt(row, bench)
+    if figure.ratio <= row.bound or figure.cpu > CHEAP or row.once or row.spoils:
+        return figure
+    # The machine's load may have changed since the baseline was measured, so a miss must repeat beside a new one.
+    bench.baselines = {name: cost for name, cost in bench.baselines.items() if cost > CHEAP / 3}
+    return min(figure, attempt(row, bench), key=lambda figure: figure.ratio)
+
+
+def attempt(row: Row, bench: Bench) -> Figure:
     try:
         sample, is_cut_off = best(row, bench), False
-        is_repeatable = sample.cost.cpu < CHEAP and not (row.once or row.spoils)
-        if is_repeatable and sample.cost.cpu > row.bound * row.baseline.measure(bench, sample.output):
-            # Other programs can only add to a cost, so a miss gets a second chance.
-            sample = min(sample, best(row, bench))
     except OverLimit as over:
         sample, is_cut_off = Sample(over.cost), True
         bench.recover()

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from bench import Trial
 from games import close_night
+from processes import BenchError
 
 
 def tonight(trial: Trial) -> None:
@@ -16,6 +17,11 @@ def tonight(trial: Trial) -> None:
 def host_address(trial: Trial) -> None:
     """Names the `{host_address}`, because a light node cannot look up a name."""
     trial.values["host_address"] = trial.bench.host.status("address")
+
+
+def old_roll(trial: Trial) -> None:
+    """Names a `{roll}` of the long table whose receipt no other row has put into the cache."""
+    trial.values["roll"] = trial.game.facts.long_rolls - 1
 
 
 def payment(trial: Trial) -> None:
@@ -47,6 +53,8 @@ def crowd(trial: Trial) -> None:
     for number in range(100):
         trial.perform(f"member-{number}: --json key card")
         trial.bench.host.submit("grant", player=json.loads(trial.printed)["address"], amount=100)
+    if len(trial.bench.host.game()["overall"]["players"]) < 100:
+        raise BenchError("the standings do not list the new members")
 
 
 def hands(trial: Trial) -> None:

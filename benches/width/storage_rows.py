@@ -1,7 +1,20 @@
 """The rows of starts and stops, and of the commands that work on a stopped node's files."""
 
 from actions import command, start, stop_host
-from baselines import AUDIT_CHECKS, HEALTH, NEW_HOST, RECENT, SHA256, TAIL, VERSION, new_host
+from baselines import (
+    AUDIT_CHECKS,
+    HEALTH,
+    NEW_HOST,
+    RECENT,
+    RESTART,
+    SHA256,
+    SHA256_TAIL,
+    TAIL,
+    VERSION,
+    new_host,
+    plain_node,
+    restart_new_game,
+)
 from bench import Step, Trial
 from nodes import Node
 from rows import Baseline, Reason, Row
@@ -13,7 +26,9 @@ COPY = VERSION + SHA256 + TAIL
 BACKUP = "stopped: backup create --target backups"
 EXPORT = "stopped: game export game.export"
 SEAL = "stopped: key seal --new-passphrase-file passphrase"
-ARGON = Reason(200, "Argon2id is slow on purpose, so that guessing a passphrase is.")
+ARGON = Reason(60, "Argon2id is slow on purpose, so that guessing a passphrase is.")
+NEW_GAME = Reason(30, "It makes a key with a proof of work, a network and a dice key, and finalizes a dozen blocks.")
+NEW_NODE = Reason(10, "A node starts its threads and services, opens its database, and checks the dice key.")
 CARD: list[Step] = ["stopped: key card", printed("card")]
 SUCCESSOR: list[Step] = [*CARD, "stopped: network successor found --validator {card} --out successor"]
 
@@ -27,7 +42,7 @@ def stored_host(trial: Trial) -> Node:
 
 
 def stored_node(trial: Trial) -> Node:
-    return Node(trial.program, trial.stopped(), "node", "--listen", "127.0.0.1:0", "--web", "off")
+    return plain_node(trial, trial.stopped())
 
 
 def stopped_guest(trial: Trial) -> None:
@@ -49,10 +64,12 @@ def relay(trial: Trial) -> Node:
 
 
 STARTS = [
-    Row("host, a new game", start(new_host, until_idle=True), VERSION, grows=False, once=True),
-    Row("host, until ready", start(stored_host, until_idle=False), NEW_HOST + TAIL, before=[Trial.stopped]),
-    Row("host, until idle", start(stored_host, until_idle=True), NEW_HOST + RECENT, before=[Trial.stopped], once=True),
-    Row("node, until ready", start(stored_node, until_idle=False), NEW_HOST + TAIL, before=[Trial.stopped]),
+    Row("host, a new game", start(new_host, until_idle=True), VERSION, NEW_GAME, grows=False, once=True),
+    Row("host, until idle", start(stored_host, until_idle=True), NEW_HOST + RECENT, once=True),
+    Row("node, a new game", restart_new_game, VERSION, NEW_NODE, grows=False),
+    Row("node, until ready", start(stored_node, until_idle=False), RESTART + TAIL),
+    Row("node, until idle", start(stored_node, until_idle=True), RESTART + RECENT, once=True),
+    Row("host, until ready", start(stored_host, until_idle=False), NEW_HOST + TAIL, once=True),
 ]
 
 JOINS = [
@@ -99,11 +116,11 @@ FILES = [
     stopped("store repair", "--dry-run", COPY),
     Row("store reset", command("guest: store reset"), OPEN, before=[stopped_guest]),
     stopped("backup create, the first", "--target backups", COPY),
-    stopped("backup create, nothing new", "--target backups", OPEN, BACKUP),
-    stopped("backup list", "--target backups", VERSION + SHA256, BACKUP),
+    stopped("backup create, nothing new", "--target backups", VERSION + SHA256_TAIL, BACKUP),
+    stopped("backup list", "--target backups", VERSION, BACKUP),
     stopped("backup verify", "--target backups", COPY, BACKUP),
     stopped("backup restore", "--target backups --replace", COPY, BACKUP),
-    stopped("backup prune", "--target backups", VERSION + SHA256, BACKUP),
+    stopped("backup prune", "--target backups", VERSION, BACKUP),
     stopped("game export", "game.export", COPY),
     Row("game import", command("new: game import game.export"), COPY, before=[EXPORT]),
     Row("game restore", command("new: game restore --target game.export"), COPY, before=[EXPORT]),
