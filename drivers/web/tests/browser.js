@@ -34,7 +34,8 @@ export function find(...names) {
  */
 export async function launch(namespace, flags = []) {
   const isRoot = process.getuid?.() === 0;
-  let program = find('chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable');
+  const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
+  let program = find(...(process.env.BITCRAPS_CHROMIUM ? [process.env.BITCRAPS_CHROMIUM] : []), ...names);
   if (namespace) {
     const script = join(await mkdtemp(join(tmpdir(), 'bitcraps-browser-')), 'chromium');
     await writeFile(script, `#!/bin/sh\nexec ip netns exec ${namespace} ${program} "$@"\n`, { mode: 0o755 });

@@ -6,12 +6,15 @@
  */
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { request } from 'node:http';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { fromSource } from './source.js';
 
@@ -324,6 +327,18 @@ export class Night {
       // Only the host's log has the reason, and its folder is removed after the test.
       throw new Error(`${String(error)}\nThe host printed:\n${this.#running?.output()}`, { cause: error });
     }
+  }
+
+  /** Makes an operation of the host final, for a fraction of a command's CPU time. @param {object} operation */
+  async operate(operation) {
+    const sent = request({
+      socketPath: join(this.folder, 'host', 'api.sock'),
+      method: 'POST',
+      path: '/v1/transactions',
+      headers: { 'content-type': 'application/json' },
+    }).end(JSON.stringify({ operation, wait: true }));
+    const result = /** @type {{state?: string}} */ (await json((await once(sent, 'response'))[0]));
+    if (result.state !== 'final') throw new Error(`the operation is not final: ${JSON.stringify(result)}`);
   }
 
   /** Types a line into the host's console. @param {string} line */

@@ -67,7 +67,7 @@ test('a bet whose reply is lost for 100 blocks is placed once, and never said to
   setTimeout(() => deadline.abort('the host never showed the bet'), PATIENCE).unref();
   await cut;
   const { address } = await night.command('status');
-  for (let block = 0; block < 100; block++) await night.command('transfer', address, '1');
+  for (let block = 0; block < 100; block++) await night.operate({ type: 'transfer', to: address, amount: 1 });
   line = 'open';
 
   await page.locator('#toast', { hasText: 'Your bet went through.' }).waitFor();

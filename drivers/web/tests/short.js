@@ -29,6 +29,8 @@ const JOURNEYS = {
   'outcomes.test.js': ['a bet whose reply is lost for 100 blocks is placed once, and never said to have failed'],
   'refusals.test.js': ['a real node reports causes'],
 };
+// The shell needs about half the CPU time, because it has no address bar to draw for each profile.
+process.env.BITCRAPS_CHROMIUM ??= 'chromium-headless-shell';
 const FOLDER = fileURLToPath(new URL('.', import.meta.url));
 
 /** Whether a file imports a browser's driver, also through other files here. @param {string} file @returns {boolean} */
