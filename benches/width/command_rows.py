@@ -160,7 +160,6 @@ WRITES = [
     write("game goal", "10000", undo=["host: game goal off"]),
     write("game rebuys", "100", undo=["host: game rebuys off"]),
     write("game bots", "1", undo=["host: game bots 0"]),
-    write("game tournament", "on", undo=["host: game tournament off"]),
     write("game revoke", undo=["host: invite --group --new-link"]),
 ]
 
@@ -190,6 +189,8 @@ WITH_GUESTS = [
     write("network change", "--add {card} --yes", "dana: key card", printed("card"), undo=["host: network withdraw"]),
     write("network withdraw", "", "dana: key card", printed("card"), "host: network change --add {card} --yes"),
     write("network upgrade"),
+    # At a table without rolls, this would open a lobby at once.
+    write("game tournament", "on", end_night, undo=["host: game tournament off"]),
     once(write("game again", "", end_night)),
     once(write("game start", "", end_night, "host: game again --lobby")),
     once(write("game last-hand")),

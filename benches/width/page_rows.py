@@ -14,7 +14,7 @@ from baselines import ROLL_CHECKS, baseline
 from bench import Bench, Trial
 from nodes import Node
 from processes import BenchError, Cost, Process, cpu_time, tool
-from rows import Baseline, Row, Sample
+from rows import Baseline, Reason, Row, Sample
 
 AT_TABLE = "#play[data-round]"
 CHECKED = '#standings[data-check="checked"]'
@@ -136,14 +136,15 @@ def download(is_cached: bool) -> Callable[[Bench, bytes], float]:
 
 DOWNLOAD = Baseline("Chromium fetching the same files", download(is_cached=False))
 REVALIDATION = Baseline("Chromium fetching the same files again", download(is_cached=True))
+RUNNING = Reason(6, "The page also runs those files: it starts a light node, verifies proofs and draws the table.")
 FIRST_LOAD = load("phone", tonight, AT_TABLE, is_reload=False)
 RELOAD = load("phone", tonight, AT_TABLE, is_reload=True)
 
 ROWS = [
-    Row("page, first load", FIRST_LOAD, DOWNLOAD, once=True),
-    Row("page, reload", RELOAD, REVALIDATION, once=True),
-    Row("page, TV, first load", load("tv", tonight, AT_TABLE, is_reload=False), DOWNLOAD, once=True),
-    Row("page, TV, reload", load("tv", tonight, AT_TABLE, is_reload=True), REVALIDATION, once=True),
+    Row("page, first load", FIRST_LOAD, DOWNLOAD, RUNNING, once=True),
+    Row("page, reload", RELOAD, REVALIDATION, RUNNING, once=True),
+    Row("page, TV, first load", load("tv", tonight, AT_TABLE, is_reload=False), DOWNLOAD, RUNNING, once=True),
+    Row("page, TV, reload", load("tv", tonight, AT_TABLE, is_reload=True), REVALIDATION, RUNNING, once=True),
     Row(
         "page, first load in a tournament",
         load("phone", tournament, CHECKED, is_reload=False),
