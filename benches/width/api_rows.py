@@ -4,8 +4,8 @@ from actions import events, get, requests
 from baselines import JQ, JQ_LINES, NOT_FOUND, PASS, REQUEST, SHA256, TAIL
 from bench import Trial
 from nodes import Connection
+from preparation import payment, tonight
 from rows import Reason, Row
-from steps import payment, tonight
 
 READ = REQUEST + JQ
 EXECUTION = Reason(10, "Events are not stored: the node executes each block again to get them.")

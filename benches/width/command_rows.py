@@ -22,8 +22,8 @@ from baselines import (
     VERSION,
 )
 from bench import Step
+from preparation import crowd, end_night, hands, host_address, line_bet, newcomer, old_roll, payment, printed, tonight
 from rows import Baseline, Reason, Row
-from steps import crowd, end_night, hands, host_address, line_bet, newcomer, old_roll, payment, printed, tonight
 
 WRITE = HEALTH + TRANSFER
 CLOCK = Reason(6, "It includes the host, which also answers its requests, and it redraws a clock every second.")

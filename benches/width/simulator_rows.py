@@ -3,8 +3,8 @@
 from actions import command
 from baselines import GIT, baseline
 from bench import Step
+from preparation import file
 from rows import Baseline, Row
-from steps import file
 
 SIZE = "--nodes 4 --rolls 5"
 NETWORK = f"{SIZE} --until 1s"

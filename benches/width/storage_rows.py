@@ -17,8 +17,8 @@ from baselines import (
 )
 from bench import Step, Trial
 from nodes import Node
+from preparation import PASSPHRASE, file, printed, sealed_key
 from rows import Baseline, Reason, Row
-from steps import PASSPHRASE, file, printed, sealed_key
 
 # A start must at least execute the blocks since the last snapshot.
 OPEN = VERSION + TAIL
