@@ -16,11 +16,12 @@ def read(route: str, path: str | None = None, detail: str = "") -> Row:
     return Row(f"GET /v1/{route}{detail}", get(f"/v1/{path or route}"), READ, before=[tonight])
 
 
-def all_pages(path: str, first: int) -> Row:
+def all_pages(path: str, first: int, reads_chain: bool) -> Row:
     def send(connection: Connection, _: Trial) -> bytes:
         return b"\n".join(connection.pages(path, first))
 
-    return Row(f"GET {path}, all pages", requests(send), READ, once=True, reads_chain=path == "/v1/blocks")
+    baseline = SHA256 + JQ if reads_chain else READ
+    return Row(f"GET {path}, all pages", requests(send), baseline, once=True, reads_chain=reads_chain)
 
 
 def first_line(path: str) -> Row:
@@ -62,8 +63,8 @@ ROWS = [
     first_line("/v1/life"),
     first_line("/v1/events?snapshot=true"),
     Row("GET /v1/blocks, one old page", get("/v1/blocks?from={dana_height}", batch=1), READ, once=True),
-    all_pages("/v1/blocks", 1),
-    all_pages("/v1/history/pages", 0),
+    all_pages("/v1/blocks", 1, reads_chain=True),
+    all_pages("/v1/history/pages", 0, reads_chain=False),
     Row("GET /v1/events, whole chain", events(lambda _: 0), SHA256 + JQ, EXECUTION, once=True, reads_chain=True),
     Row(
         "GET /v1/tables/{table}/hands, late table",

@@ -16,6 +16,7 @@ from baselines import (
     ONE_ROLL_CHECKS,
     PASS,
     RECENT,
+    RESTART,
     ROLL_CHECKS,
     TAIL,
     TRANSFER,
@@ -26,7 +27,9 @@ from preparation import crowd, end_night, hands, host_address, line_bet, newcome
 from rows import Baseline, Reason, Row
 
 WRITE = HEALTH + TRANSFER
+VOTES = Reason(6, "Each of four validators also checks the votes and key shares of the other three.")
 CLOCK = Reason(6, "It includes the host, which also answers its requests, and it redraws a clock every second.")
+ODDS = "host: table odds {late_table}"
 SIT, STAND = "host: sit {tonight}", "host: stand {tonight}"
 BEN_SITS, BEN_STANDS = "ben: sit {tonight}", "ben: stand {tonight}"
 BET, DOWN = "host: bet {late_table} place 6 6", "host: down {late_table} place 6"
@@ -65,7 +68,7 @@ WITHOUT_GAME = [
     Row("hand play, 2,000 rolls", command("empty: hand play hands"), VERSION + JQ, before=[hands], grows=False),
     offline("export-page", "page"),
     offline("config template"),
-    offline("dev, 3 rolls", "--nodes 4 --rolls 3 --web off", NEW_HOST.times(4)),
+    replace(offline("dev, 3 rolls", "--nodes 4 --rolls 3 --web off", NEW_HOST.times(4)), reason=VOTES),
 ]
 
 READS = [
@@ -84,7 +87,8 @@ READS = [
     read("game host-link"),
     read("table list"),
     read("table show", "{late_table}"),
-    read("table odds", "{late_table}"),
+    # The API's row has the first request.
+    Row("table odds, again", command(ODDS), HEALTH, before=[ODDS]),
     read("chat, recent messages", "{tonight}"),
     read("network changes"),
     read("network header"),
@@ -159,8 +163,8 @@ WRITES = [
     write("game resume", "", "host: game pause"),
     write("game goal", "10000", undo=["host: game goal off"]),
     write("game rebuys", "100", undo=["host: game rebuys off"]),
-    write("game bots", "1", undo=["host: game bots 0"]),
-    write("game revoke", undo=["host: invite --group --new-link"]),
+    # A bot has a node of its own.
+    replace(write("game bots", "1", undo=["host: game bots 0"]), baseline=WRITE + RESTART),
 ]
 
 WITH_GUESTS = [
@@ -184,6 +188,8 @@ WITH_GUESTS = [
     write(
         "game admit", "--all", "host: invite --group --approve", newcomer, undo=["host: invite --group --no-approve"]
     ),
+    # This ends the link with which newcomers join.
+    write("game revoke", undo=["host: invite --group --new-link"]),
     write("network apply", undo=["dana: network apply --withdraw"], at="dana"),
     write("network decline", "dana", "dana: network apply"),
     write("network change", "--add {card} --yes", "dana: key card", printed("card"), undo=["host: network withdraw"]),

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from bench import Trial
 from games import close_night
-from processes import BenchError
+from processes import BenchError, until
 
 
 def tonight(trial: Trial) -> None:
@@ -45,7 +45,8 @@ def newcomer(trial: Trial) -> None:
     """Lets a light node join for this trial, and names its key `{newcomer}`."""
     host = trial.bench.host
     guest = host.guest(trial.directory / f"guest{host.status('height')}", "--light")
-    trial.values["newcomer"] = guest.await_height(0).status("peer")
+    key = trial.values["newcomer"] = guest.await_height(0).status("peer")
+    until(lambda: key in json.dumps(host.game()), "the newcomer to be a member, or to wait for admission")
 
 
 def crowd(trial: Trial) -> None:

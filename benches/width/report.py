@@ -114,6 +114,7 @@ def table(results: list[Result]) -> list[str]:
         return []
     lines = [
         "CPU times are in milliseconds. The ratio and its baseline are from the game where the ratio is higher.",
+        'A row that is "over" was cut off at the CPU limit, and its baseline has no output to read.',
         "",
         "| row | small | large | growth | baseline | its time | ratio | bound | |",
         "|---|--:|--:|--:|---|--:|--:|--:|---|",

@@ -74,7 +74,7 @@ class Row:
 
 @dataclass(frozen=True)
 class Figure:
-    """A row's result on one game. If it was cut off at the CPU limit, its figures are lower bounds."""
+    """A row's result on one game. If it was cut off at the CPU limit, its cost is a lower bound."""
 
     cpu: float
     baseline: float
