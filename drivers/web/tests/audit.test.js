@@ -10,7 +10,7 @@ import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { PATIENCE, arrive, closePages, press } from './people.js';
 import { SIZES, audit, shoot } from './screens.js';
-import { enterLobby, playUntil, stake } from './tournament.js';
+import { enterLobby, hasChecked, playUntil, stake } from './tournament.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -46,13 +46,6 @@ async function edit(night, pattern, replacement) {
   await writeFile(file, text.replace(pattern, replacement));
   await night.run(true);
 }
-
-/** Waits until a page has checked all the rolls that it shows, without an alarm. @param {Page} page */
-const hasChecked = (page) =>
-  page.waitForFunction(() => {
-    const rolls = Number(document.getElementById('play')?.dataset.round) - 1;
-    return rolls > 0 && document.querySelector(`#standings[data-check="checked"][title*="from ${rolls} roll"]`);
-  });
 
 /** Bets the stake, and throws the come-out. @param {Page} page The shooter's. */
 async function comeOut(page) {

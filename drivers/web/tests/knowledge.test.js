@@ -1,10 +1,12 @@
 // @ts-check
-/** The page's logic for names, missed rolls, the lobby and stalls. Needs no browser. */
+/** The page's logic for names, missed and stored rolls, the lobby and stalls. Needs no browser. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 
+import { Audit } from '../page/night/audit.js';
+import { Profile, temporaryStore } from '../page/node/profile.js';
 import { Absence } from '../page/social/absence.js';
 import { Book } from '../page/social/book.js';
 import { findTables } from '../page/social/lobby.js';
@@ -55,6 +57,59 @@ test('names cost nothing while nothing changes, and a changed name shows up afte
   await shown();
   table.round += 1;
   assert.deepEqual([await shown(), requests], [['anna', 'bert', 'Zoë', 'dev'], 9]);
+});
+
+test('requests for one roll share their turn, and a burst stays below a link’s budget', async (t) => {
+  t.mock.method(performance, 'now', () => 1000);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const asked = new Set();
+  const scenes = new Scenes(/** @type {any} */ (new EventTarget()), async ({ round }) => asked.add(round));
+  for (let round = 1; round <= 100; round += 1) for (const table of [1, 1]) void scenes.roll(table, round);
+  await settle();
+  assert.equal(asked.size, 40);
+  t.mock.timers.tick(9000);
+  await settle();
+  assert.equal(asked.size, 80);
+});
+
+test('the check requests several rolls at once, but none after those that the host has signed', () => {
+  const requested = (/** @type {number} */ wantedRoll, /** @type {number} */ next) => {
+    /** @type {number[]} */
+    const rounds = [];
+    const roll = (/** @type {number} */ _, /** @type {number} */ round) => new Promise(() => rounds.push(round));
+    /** @type {any} */
+    const node = Object.assign(new EventTarget(), {
+      condition: {},
+      company: { roll },
+      checkNights() {},
+      nightReport() {},
+    });
+    /** @type {any} */
+    const record = { night: {}, wantedRoll, tournament: { next_roll: next }, updateSigned: () => false };
+    new Audit(node, () => {}).follow([record], null);
+    return rounds;
+  };
+  assert.deepEqual([requested(3, 90), requested(3, 5), requested(3, 3)], [[3, 4, 5, 6], [3, 4], [3]]);
+});
+
+test('verified rolls last for their network only, and a spectator’s stay in its tab with their headers', () => {
+  /** @param {string} network @param {ConstructorParameters<typeof Profile>} stores */
+  const open = (network, ...stores) => {
+    const profile = new Profile(...stores);
+    profile.select(network, true);
+    return profile;
+  };
+  const store = temporaryStore();
+  open('a', store).rolls = '01';
+  assert.deepEqual([open('a', store).rolls, open('b', store).rolls], ['01', '']);
+
+  const tab = /** @type {any} */ (new Map());
+  const spectator = open('a', temporaryStore(), tab);
+  spectator.rolls = '02';
+  for (const name of ['trail', 'key']) spectator.write(name, '03');
+  const reloaded = open('a', temporaryStore(), tab);
+  assert.deepEqual([reloaded.rolls, reloaded.read('trail'), reloaded.read('key')], ['02', '03', null]);
+  assert.equal(open('b', temporaryStore(), tab).rolls, '');
 });
 
 test('an absence says which results are gone and which are not loaded yet', async () => {

@@ -13,7 +13,7 @@ import { launch } from './browser.js';
 import { Night } from './network.js';
 import { PHONE, arrive, press, wrong } from './people.js';
 import { SIZES, shoot } from './screens.js';
-import { enterLobby, playUntil, stake } from './tournament.js';
+import { enterLobby, playUntil, reloadClosing, stake } from './tournament.js';
 
 const COME_OUTS = Number(process.env.BITCRAPS_COME_OUTS ?? 1);
 const WAYS = { Henrietta: 'cautious', Ignatius: 'contrary', Josephine: 'bold' };
@@ -115,5 +115,6 @@ test('the README’s command gives three phones and a TV a fair tournament, and 
     for (const page of screens) await page.locator(row).waitFor();
   }
   await shoot(tv, 'readme-closing');
+  assert.deepEqual(await reloadClosing(tv), []);
   assert.deepEqual(wrong, []);
 });

@@ -6,7 +6,6 @@
  */
 
 import assert from 'node:assert/strict';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { joinAs } from './network.js';
 import { PATIENCE, arrive, press } from './people.js';
 import { SIZES } from './screens.js';
@@ -44,18 +43,58 @@ export async function stake(page, way, attempts = 6) {
 
 /** Presses Roll until a number of come-outs is decided. @param {Page[]} pages @param {number} played */
 export async function playUntil(pages, played) {
-  const hurry = (/** @type {number} */ played) => {
-    if (document.querySelector(`#goal[data-played="${played}"], #closing`)) return null;
+  const hurry = (/** @type {{played: number, seen: unknown}} */ { played, seen }) => {
+    if (document.querySelector(`#goal[data-played="${played}"], #closing`)) return true;
     const go = /** @type {HTMLElement} */ (document.getElementById('go'));
     if (go.dataset.action === 'roll' && go.ariaDisabled === 'false') go.click();
-    return document.getElementById('play')?.dataset.round;
+    const round = document.getElementById('play')?.dataset.round;
+    return round !== seen && round;
   };
-  for (let [seen, since] = ['', Date.now()]; ; await sleep(150)) {
-    const rounds = await Promise.all(pages.map((page) => page.evaluate(hurry, played)));
-    if (rounds.every((round) => round === null)) return;
-    if (rounds.join() !== seen) [seen, since] = [rounds.join(), Date.now()];
-    assert.ok(Date.now() - since < PATIENCE, `the table is stuck in round ${seen}`);
-  }
+  // The page does the polling, which is cheaper than a command each time. Each roll has its own timeout.
+  const play = async (/** @type {Page} */ page) => {
+    for (let /** @type {unknown} */ seen = ''; seen !== true;) {
+      const next = await page.waitForFunction(hurry, { played, seen }, { polling: 150, timeout: PATIENCE });
+      seen = await next.jsonValue();
+    }
+  };
+  await Promise.all(pages.map(play));
+}
+
+/** Waits until a page has checked all the rolls that it shows, without an alarm. @param {Page} page */
+export const hasChecked = (page) =>
+  page.waitForFunction(() => {
+    const rolls = Number(document.getElementById('play')?.dataset.round) - 1;
+    return rolls > 0 && document.querySelector(`#standings[data-check="checked"][title*="from ${rolls} roll"]`);
+  });
+
+/**
+ * Reloads a closing screen. Returns the rounds that the page requests until it has verified all rolls.
+ *
+ * @param {Page} page
+ * @param {string} [rolls] Replaces the verified rolls that a player's page has stored.
+ */
+export async function reloadClosing(page, rolls) {
+  // A stored verdict does not offer the proof.
+  const isVerified = () =>
+    page.locator('#closing[data-state="complete"] #closing-proof:not([hidden])').waitFor({ state: 'attached' });
+  await isVerified();
+  await page.addInitScript((rolls) => {
+    if (rolls) localStorage.setItem('bitcraps.rolls', rolls);
+    // Frames are encrypted, so the requests are read on their way into the module.
+    const [{ encode }, rounds] = [TextEncoder.prototype, new Set()];
+    Object.assign(window, { rounds });
+    TextEncoder.prototype.encode = function (text) {
+      if (text?.startsWith('{"ask":"roll"')) rounds.add(JSON.parse(text).round);
+      return encode.call(this, text);
+    };
+  }, rolls);
+  await page.reload();
+  await isVerified();
+  const last = Number(await page.locator('#closing').getAttribute('data-rolls'));
+  /** @type {number[]} */
+  const rounds = await page.evaluate('[...rounds]');
+  // Only a failed request shows that a closed table has no later roll.
+  return rounds.filter((round) => round <= last).sort((a, b) => a - b);
 }
 
 /** Returns the words and figures that the screen shows. It runs in the page. */

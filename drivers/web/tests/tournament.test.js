@@ -8,7 +8,9 @@ import { launch } from './browser.js';
 import { Night } from './network.js';
 import { PATIENCE, button, choose, closePages, go, press } from './people.js';
 import { SIZES, audit, shoot } from './screens.js';
-import { enterLobby, playUntil, stake } from './tournament.js';
+import { enterLobby, hasChecked, playUntil, reloadClosing, stake } from './tournament.js';
+
+/** @typedef {import('playwright-core').Page} Page */
 
 /** @type {import('playwright-core').Browser} */
 let browser;
@@ -18,6 +20,9 @@ after(() => browser?.close());
 
 /** @param {string} link @param {string} name */
 const enter = (link, name) => enterLobby(browser, link, name);
+
+/** Returns the verified rolls that a page has stored. @param {Page} page */
+const storedRolls = (page) => page.evaluate(() => localStorage.getItem('bitcraps.rolls') ?? '');
 
 test('a tournament goes on without a closed and a frozen phone, which return without a step', async (t) => {
   // No timer of the table ends a wait before the test gives up.
@@ -52,15 +57,22 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
   await ben.locator('#news', { hasText: 'You start with 490, because you missed the first stakes.' }).waitFor();
   const ways = { cautious: maya, contrary: ben, bold: cleo };
   const pages = Object.values(ways);
+  const earlier = { rolls: '', count: 0 };
   for (const played of [2, 3]) {
     for (const page of pages) await page.locator(played === 3 ? '#stake-need' : '#stake-card').waitFor();
+    await hasChecked(ben);
+    earlier.rolls = await storedRolls(ben);
+    earlier.count = Number(await ben.locator('#play').getAttribute('data-round')) - 1;
     await shoot(ben, `tournament-round-${played}`);
     await Promise.all(Object.entries(ways).map(([way, page]) => stake(page, way)));
     await playUntil(pages, played);
   }
 
   await cleo.locator('#closing[data-kind="final"]').waitFor();
-  await ben.reload();
+  const refetched = await reloadClosing(ben, earlier.rolls);
+  const length = Number(await ben.locator('#closing').getAttribute('data-rolls'));
+  const rounds = Array.from({ length }, (_, index) => index + 1);
+  assert.deepEqual(refetched, rounds.slice(earlier.count));
   /** @type {{place: number, score: number, missed: number, player: {peer: string, called: string}}[]} */
   const players = (await night.command('standings')).tonight.players.filter((/** @type {any} */ { place }) => place);
   assert.deepEqual(Object.fromEntries(players.map((row) => [row.player.called, row.missed])), {
@@ -68,6 +80,9 @@ test('a tournament goes on without a closed and a frozen phone, which return wit
     Ben: 10,
     Cleo: 0,
   });
+  // The damaged rolls can still be decoded, but give a player's first bets to another key.
+  const key = players[0]?.player.peer ?? '';
+  assert.deepEqual(await reloadClosing(maya, (await storedRolls(maya)).replace(key, '0'.repeat(key.length))), rounds);
   const [download] = await Promise.all([cleo.waitForEvent('download'), press(cleo, '#closing-csv')]);
   const csv = (await readFile(await download.path(), 'utf8')).replaceAll('"', '');
   for (const { player, place, score, missed } of players) {

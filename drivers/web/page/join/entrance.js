@@ -86,7 +86,7 @@ async function openNode(isSpectator) {
   const node = await PageNode.open({
     ticket,
     network: arrival.game,
-    ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }),
+    ...(isSpectator && { store: temporaryStore(shared), tab: ofTab, isExclusive: false }),
   });
   setScope(node.scope ?? '');
   const reload = () => {

@@ -5,11 +5,12 @@
  * @module
  */
 
+import { OF_BRANCH } from '../node/profile.js';
 import { joinText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
-import { ofGame } from '../ui/stored.js';
+import { ofGame, ofTab } from '../ui/stored.js';
 import { parseLink } from './address.js';
 import { reloadWithKey } from './keys.js';
 
@@ -36,12 +37,14 @@ export function watchRestore(node) {
 /** Forgets the old branch. The reload drops pending transactions. @param {PageNode} node */
 async function rejoin(node) {
   const { Book } = await later(() => import('../social/book.js'));
-  ofGame.set('trail', null);
+  // The host's signed records stay, because the restore may have lost them.
+  for (const name of OF_BRANCH) {
+    ofGame.set(name, null);
+    ofTab.set(`${node.condition.network}.${name}`, null);
+  }
   ofGame.set('claims', null);
   ofGame.set('night', null);
   ofGame.set('previous-night', null);
-  // The host's signed records stay, because the restore may have lost them.
-  ofGame.set('rolls', null);
   new Book(node.condition.network, node.key.peer).clear();
   // The player's joining may be undone too.
   const { ticket } = parseLink(ofGame.get('link') ?? '');

@@ -12,6 +12,8 @@ import { sleep } from '../node/server.js';
 
 /** The delay before a roll is requested again. */
 const RETRY_MS = 2000;
+/** The number of rolls that are requested at once, so that a distant node's round trips do not limit the rate. */
+const BATCH = 4;
 
 export class Audit {
   #node;
@@ -20,7 +22,7 @@ export class Audit {
   #records = [];
   /** The record whose rolls are not fetched. @type {NightRecord | null} */
   #idle = null;
-  /** The records for which a roll is being fetched. @type {Set<NightRecord>} */
+  /** The records for which rolls are being fetched. @type {Set<NightRecord>} */
   #fetching = new Set();
 
   /** @param {import('../node/node.js').PageNode} node @param {(record: NightRecord) => void} changed */
@@ -56,8 +58,11 @@ export class Audit {
     if (this.#fetching.has(record)) return;
     this.#fetching.add(record);
     const { table, started_ms: started } = record.night;
-    // The node takes note of the receipt, or of its absence.
-    await this.#node.company.roll(table, round).catch(() => {});
+    // Until the page has caught up, the scores are the host's, whose rolls should exist.
+    const missing = (record.tournament?.next_roll ?? 0) - round;
+    const rounds = Array.from({ length: Math.min(BATCH, Math.max(1, missing)) }, (_, index) => round + index);
+    // The node takes note of each receipt, or of its absence, and keeps those that it does not need yet.
+    await Promise.allSettled(rounds.map((next) => this.#node.company.roll(table, next)));
     if (this.#node.nightReport(started)?.wanted_roll === round) await sleep(RETRY_MS);
     this.#fetching.delete(record);
     this.#read();

@@ -125,13 +125,14 @@ export class PageNode extends EventTarget {
    * @param {string} [options.origin] Where the WebSocket is, such as `ws://192.0.2.1:7713`; where the
    *   page is if missing.
    * @param {Store} [options.store] Where the key is kept; `localStorage` if missing.
+   * @param {import('./profile.js').TabStore} [options.tab] Where the verified rolls are kept if `store` is temporary.
    * @param {boolean} [options.isExclusive] Whether other tabs may have the same key, so that only the
    *   newest plays.
    * @returns {Promise<PageNode>}
    */
-  static async open({ ticket = null, network = null, origin, store, isExclusive = true } = {}) {
+  static async open({ ticket = null, network = null, origin, store, tab, isExclusive = true } = {}) {
     const here = origin ? new URL(`${origin.replace(/^ws/, 'http')}/`) : ROOT;
-    const profile = new Profile(store);
+    const profile = new Profile(store, tab);
     const [module, served] = await Promise.all([
       load(),
       findServer(here).catch((error) => profile.server() ?? Promise.reject(error)),
@@ -176,7 +177,7 @@ export class PageNode extends EventTarget {
     setup.kept_for = server.network;
     for (const name of OF_NETWORK) setup[name] = profile.read(name) ?? undefined;
     this.#core.call('start', [performance.now()], encode(JSON.stringify(setup)));
-    this.#core.run('restore_nights', [], encode(`${profile.read('records') ?? ''} ${profile.read('rolls') ?? ''}`));
+    this.#core.run('restore_nights', [], encode(`${profile.read('records') ?? ''} ${profile.rolls}`));
     this.#nights = '';
     profile.write('server', JSON.stringify(server));
     if (setup.genesis) profile.markLatest();
@@ -635,6 +636,7 @@ export class PageNode extends EventTarget {
       return this.#links.review();
     }
     if (name === 'keys') this.#newKeys = value;
+    else if (name === 'rolls') this.#profile.rolls = value;
     else this.#profile.write(name, String(value));
     if (name !== 'genesis') return;
     this.#genesis = value;

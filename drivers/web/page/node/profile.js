@@ -16,11 +16,16 @@ import { parseNetwork } from './origin.js';
  *
  * @typedef {Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>} Store
  */
+/** @typedef {Pick<typeof import('../ui/stored.js').ofTab, 'get' | 'set'>} TabStore */
 
 /** Before every name in the store. */
 const PREFIX = 'bitcraps.';
 /** The core's values that are only good for one network. */
 export const OF_NETWORK = ['genesis', 'trail', 'keys'];
+/** The verified rolls, and the headers that show whether a restore has undone them. */
+export const OF_BRANCH = ['rolls', 'trail'];
+/** What a spectator's node keeps. The core drops rolls that come with the record of an earlier stage. */
+const OF_TAB = [...OF_BRANCH, 'records'];
 
 /** A store that keeps its changes in memory. @param {(name: string) => string | null} [initial] @returns {Store} */
 export function temporaryStore(initial = () => null) {
@@ -45,14 +50,23 @@ function browserStore() {
   }
 }
 
+/** Returns a text's 32-bit FNV-1a hash, which reveals accidental damage. @param {string} text */
+function checksumOf(text) {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return String(hash >>> 0);
+}
+
 export class Profile {
   #store;
+  #tab;
   #network = '';
   /** The prefix of this network's names, after `bitcraps.`. */
   scope = '';
 
-  /** @param {Store | null} [store] */
-  constructor(store = browserStore()) {
+  /** @param {Store | null} [store] @param {TabStore} [tab] Keeps {@link OF_TAB} for a temporary store. */
+  constructor(store = browserStore(), tab) {
+    this.#tab = tab;
     this.#store = store ?? temporaryStore();
     /** Whether the key outlasts the page. */
     this.isKept = store !== null;
@@ -75,7 +89,7 @@ export class Profile {
     const isBare = this.#get(`${id}.network`) === null && (isServed || this.#get('network') === id);
     [this.#network, this.scope] = [id, isBare ? '' : `${id}.`];
     if (this.read('network') === id) return;
-    for (const name of [...OF_NETWORK, 'routes']) this.remove(name);
+    for (const name of [...OF_NETWORK, ...OF_BRANCH, 'routes']) this.remove(name);
     this.write('network', id);
   }
 
@@ -86,13 +100,24 @@ export class Profile {
 
   /** @param {string} name */
   read(name) {
-    return this.#get(this.scope + name);
+    return this.#tab?.get(`${this.#network}.${name}`) ?? this.#get(this.scope + name);
   }
 
   /** @param {string} name @param {string} text */
   write(name, text) {
+    if (OF_TAB.includes(name)) this.#tab?.set(`${this.#network}.${name}`, text);
     // Everything but the key is found again.
     if (!this.#set(this.scope + name, text) && name === 'key') this.isKept = false;
+  }
+
+  /** The core's verified rolls, which it takes on trust. Empty if they are missing or damaged. */
+  get rolls() {
+    const [checksum, text = ''] = this.read('rolls')?.split(' ') ?? [];
+    return checksum === checksumOf(text) ? text : '';
+  }
+
+  set rolls(text) {
+    this.write('rolls', `${checksumOf(text)} ${text}`);
   }
 
   /** @param {string} name */

@@ -22,8 +22,10 @@ const REFRESHED_PER_ROLL = 2;
 const REFRESHED_PER_CHANGE = 2;
 /** The number of changes per roll that do so. */
 const REFRESHES_PER_ROUND = 4;
-/** The rate limit for receipts, at two thirds of a link's budget: a burst, then one per interval. */
-const [RECEIPT_BURST, RECEIPT_MS] = [24, 300];
+/** The rate limit for receipts: a burst, then one per interval. A link has 50 and 200 ms for all requests and pushes. */
+const [RECEIPT_BURST, RECEIPT_MS] = [40, 225];
+/** How long a receipt is taken to be in the module's cache, which has the latest 40. */
+const CACHED_MS = 1000;
 const RECORD_POLL_MS = 25;
 
 /** The page's knowledge of people. The node fires `change` when a name arrives or the network stalls. */
@@ -45,6 +47,8 @@ export class Scenes {
   #latest = null;
   /** The time at which a full burst of receipts is allowed again. */
   #refilledAt = 0;
+  /** The requests for rolls that are pending or have just succeeded, by table and round. @type {Map<string, Promise<Roll>>} */
+  #requested = new Map();
   /** The final standings, while the closing screen is shown. @type {import('../../types.js').GameView | null} */
   ended = null;
 
@@ -158,8 +162,16 @@ export class Scenes {
    * @returns {Promise<Roll>}
    */
   async roll(table, round) {
-    await this.#throttle();
-    const roll = await this.#ask({ ask: 'roll', table, round });
+    const key = `${table} ${round}`;
+    const earlier = this.#requested.get(key);
+    // The check, the history and the closing screen want the same rolls. Only the first request causes traffic.
+    const request = (earlier ?? this.#throttle()).then(() => this.#ask({ ask: 'roll', table, round }));
+    if (!earlier) {
+      this.#requested.set(key, request);
+      const forget = () => this.#requested.delete(key);
+      request.then(() => setTimeout(forget, CACHED_MS), forget);
+    }
+    const roll = await request;
     this.#node.dispatchEvent(new CustomEvent('roll', { detail: { table, roll } }));
     return roll;
   }
