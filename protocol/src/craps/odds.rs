@@ -4,18 +4,18 @@
 //! settles tables. The resulting absorbing Markov chain is solved with exact fractions. A bet that
 //! can be called on or off is treated as always on.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use num_bigint::BigInt;
+use num_bigint::{BigInt, BigUint};
 use num_rational::BigRational;
 
 use super::settle::{After, Outcome, decide, next_point};
 use super::side_bets::{Memory, Roll};
 use super::terms::{Decided, Opens, Terms, Wager};
-use super::{Bet, Chips, Dice, Number, Rules};
+use super::{Bet, Chips, Dice, Faces, Number, Rules};
 
 /// An exact fraction in lowest terms, written `7/495`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,7 +155,7 @@ impl Odds {
         let vig = Chips(u64::try_from(terms.vig_up_front(stake)).ok()?);
         let wager = Wager { stake, vig, called: Some(true), memory: Memory::default() };
         let price = Chips(u64::try_from(wager.chips()).ok()?);
-        let [worth, wins, pushes, rolls] = Chain::of(bet, wager, point, rules).solve();
+        let [worth, wins, pushes, rolls] = expected(bet, wager, point, rules);
         let whole = BigRational::from_integer(price.0.into());
         let made = (&whole - worth) / whole;
         let one = BigRational::from_integer(1.into());
@@ -204,7 +204,7 @@ pub(super) fn worth(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules
         Decided::ByRoll { .. } => wager.memory,
     };
     let wager = Wager { called: Some(true), memory, ..wager };
-    let [worth, ..] = Chain::of(bet, wager, point, rules).solve();
+    let [worth, ..] = expected(bet, wager, point, rules);
     worth
 }
 
@@ -217,106 +217,198 @@ struct State {
 }
 
 /// The outcomes of a roll from a state, in 36ths.
-#[derive(Default)]
 struct Rolled {
-    /// The next states, and how many rolls lead to each.
-    next: BTreeMap<State, u32>,
-    /// The chips returned, summed over the rolls that decide the bet.
-    worth: u128,
-    wins: u128,
-    pushes: u128,
+    /// The next states, and how many rolls lead to each. A state may be listed several times.
+    next: Vec<(State, u32)>,
+    /// The chips returned, the wins, the pushes and the rolls, summed over all 36 rolls.
+    sums: [u128; 4],
 }
 
-/// All states that a bet can reach.
-struct Chain {
-    start: State,
-    states: BTreeMap<State, Rolled>,
+/// The probabilities that have been followed so far. They share one denominator, because reducing
+/// each fraction would take almost all of the time.
+struct Progress {
+    /// The probability of entering each unsolved state from the solved ones.
+    entries: BTreeMap<State, BigUint>,
+    /// The solved states' part of the expected chips returned, wins, pushes and rolls.
+    sums: [BigUint; 4],
+    denominator: BigUint,
 }
 
-/// Expected values from a state on: chips returned, wins, pushes, and rolls. They share a
-/// denominator and are not reduced, because that would take almost all of the time.
-struct Expected {
-    numerators: [BigInt; 4],
-    denominator: BigInt,
+/// The inverse of a matrix of integers.
+struct Inverse {
+    numerators: Vec<Vec<u64>>,
+    determinant: u64,
 }
 
-impl Expected {
-    /// Adds `other`, multiplied by `factor`.
-    fn add(&mut self, other: &Self, factor: &BigRational) {
-        let denominator = &other.denominator * factor.denom();
-        // Euclid's algorithm needs few steps, because the two have most factors in common.
-        let (mut common, mut rest) = (self.denominator.clone(), denominator.clone());
-        while rest != BigInt::ZERO {
-            (rest, common) = (common % &rest, rest);
+/// Returns the expected chips returned, wins, pushes and rolls of a bet.
+///
+/// It visits the states in ascending order. Those that differ only in the puck are solved together,
+/// because only the puck can return to an earlier value.
+fn expected(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> [BigRational; 4] {
+    let follows = follows_the_puck(bet, rules);
+    let mut progress = Progress {
+        entries: [(State { bet, memory: wager.memory, point }, 1u32.into())].into(),
+        sums: Default::default(),
+        denominator: 1u32.into(),
+    };
+    // Thousands of groups share a few matrices.
+    let mut inverses = BTreeMap::new();
+    while !progress.entries.is_empty() {
+        let (mut states, entries) = progress.take_first_group();
+        let mut rolls: Vec<Rolled> = Vec::new();
+        while let Some(&state) = states.get(rolls.len()) {
+            let rolled = Rolled::of(state, wager, follows, rules);
+            for (next, _) in &rolled.next {
+                if next.is_in_group_of(state) && !states.contains(next) {
+                    states.push(*next);
+                }
+            }
+            rolls.push(rolled);
         }
-        let own_scale = denominator / &common;
-        let other_scale = &self.denominator / common * factor.numer();
-        for (own, other) in self.numerators.iter_mut().zip(&other.numerators) {
-            *own = &*own * &own_scale + other * &other_scale;
-        }
-        self.denominator *= own_scale;
-    }
-
-    fn divided_by(self, divisor: &BigRational) -> Self {
-        Self {
-            numerators: self.numerators.map(|numerator| numerator * divisor.denom()),
-            denominator: self.denominator * divisor.numer(),
+        let inverse = inverses
+            .entry(matrix(&states, &rolls))
+            .or_insert_with_key(|matrix| Inverse::of(matrix, states.len()));
+        let visits = progress.visits(inverse, &entries);
+        for (rolled, visits) in rolls.iter().zip(&visits) {
+            progress.add(states[0], rolled, visits);
         }
     }
+    let denominator = BigInt::from(progress.denominator);
+    progress.sums.map(|sum| BigRational::new(sum.into(), denominator.clone()))
+}
 
-    fn reduced(self) -> [BigRational; 4] {
-        self.numerators.map(|numerator| BigRational::new(numerator, self.denominator.clone()))
+impl State {
+    fn is_in_group_of(self, other: Self) -> bool {
+        (self.memory, self.bet) == (other.memory, other.bet)
     }
 }
 
-impl Chain {
-    fn of(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> Self {
-        let start = State { bet, memory: wager.memory, point };
-        let follows = follows_the_puck(bet, rules);
-        let mut chain = Self { start, states: BTreeMap::new() };
-        let mut waiting: BTreeSet<State> = [start].into();
-        while let Some(state) = waiting.pop_first() {
-            let State { bet, memory, point } = state;
-            let terms = Terms::of(bet, rules, point);
-            let mut rolled = Rolled::default();
-            for dice in Dice::all() {
-                let after = next_point(rules, point, dice);
-                let roll = Roll { dice, point, after };
-                match decide(&terms, bet, Wager { memory, ..wager }, roll) {
-                    After::Decided { result, credited, stays } => {
-                        rolled.worth += credited + stays.map_or(0, |up| up.chips());
-                        rolled.wins += u128::from(result == Outcome::Win);
-                        rolled.pushes += u128::from(result == Outcome::Push);
-                    }
-                    After::Up(bet, wager) => {
-                        let memory = match terms.decided {
-                            Decided::ByHistory(side_bet) => side_bet.canonical(wager.memory),
-                            Decided::ByRoll { .. } => wager.memory,
-                        };
-                        let next =
-                            State { bet, memory, point: if follows { after } else { point } };
-                        assert!((bet, memory) >= (state.bet, state.memory), "bets only move on");
-                        *rolled.next.entry(next).or_default() += 1;
+impl Rolled {
+    fn of(state: State, wager: Wager, follows_the_puck: bool, rules: &Rules) -> Self {
+        let State { bet, memory, point } = state;
+        let terms = Terms::of(bet, rules, point);
+        let (mut worth, mut wins, mut pushes) = (0, 0, 0);
+        let mut next: Vec<(State, u32)> = Vec::with_capacity(Faces::ALL.len());
+        // No bet depends on the order of the dice.
+        for faces in Faces::ALL {
+            let (low, high) = faces.get();
+            let dice = Dice::new(low, high).expect("these are faces of dice");
+            let ways: u32 = if faces.is_hard() { 1 } else { 2 };
+            let after = next_point(rules, point, dice);
+            match decide(&terms, bet, Wager { memory, ..wager }, Roll { dice, point, after }) {
+                After::Decided { result, credited, stays } => {
+                    let ways = u128::from(ways);
+                    worth += ways * (credited + stays.map_or(0, |up| up.chips()));
+                    wins += ways * u128::from(result == Outcome::Win);
+                    pushes += ways * u128::from(result == Outcome::Push);
+                }
+                After::Up(bet, wager) => {
+                    let memory = match terms.decided {
+                        Decided::ByHistory(side_bet) => side_bet.canonical(wager.memory),
+                        Decided::ByRoll { .. } => wager.memory,
+                    };
+                    let to =
+                        State { bet, memory, point: if follows_the_puck { after } else { point } };
+                    match next.last_mut() {
+                        Some((last, count)) if *last == to => *count += ways,
+                        Some(_) | None => next.push((to, ways)),
                     }
                 }
             }
-            let is_new = |next: &&State| **next != state && !chain.states.contains_key(*next);
-            waiting.extend(rolled.next.keys().filter(is_new));
-            chain.states.insert(state, rolled);
         }
-        chain
+        let moves_on = |(to, _): &(State, u32)| (to.bet, to.memory) >= (bet, memory);
+        assert!(next.iter().all(moves_on), "bets only move on");
+        Self { next, sums: [worth, wins, pushes, 36] }
+    }
+}
+
+/// Returns the matrix of a group, row by row. Its product with the expected visits to the states,
+/// each divided by 36, gives the probabilities of entering them from outside.
+fn matrix(states: &[State], rolls: &[Rolled]) -> Vec<i8> {
+    let size = states.len();
+    let mut matrix = alloc::vec![0; size * size];
+    for (column, rolled) in rolls.iter().enumerate() {
+        matrix[column * size + column] = 36;
+        for (next, ways) in &rolled.next {
+            if let Some(row) = states.iter().position(|state| state == next) {
+                matrix[row * size + column] -= *ways as i8;
+            }
+        }
+    }
+    matrix
+}
+
+impl Inverse {
+    /// Inverts a group's [`matrix`] by fraction-free Gauss-Jordan elimination (Bareiss).
+    ///
+    /// Every bet is decided eventually, so no pivot is zero and no result is negative. A group has
+    /// at most 11 states, so the minors stay below 36^11, and the product of two fits in `i128`.
+    fn of(matrix: &[i8], size: usize) -> Self {
+        let with_identity = |(index, row): (usize, &[i8])| -> Vec<i128> {
+            let identity = (0..size).map(|column| i128::from(column == index));
+            row.iter().map(|cell| i128::from(*cell)).chain(identity).collect()
+        };
+        let mut rows: Vec<_> = matrix.chunks(size).enumerate().map(with_identity).collect();
+        let mut last_pivot = 1;
+        for index in 0..size {
+            let pivot_row = rows[index].clone();
+            for (_, row) in rows.iter_mut().enumerate().filter(|(other, _)| *other != index) {
+                let factor = row[index];
+                for (cell, of_pivot_row) in row.iter_mut().zip(&pivot_row) {
+                    *cell = (*cell * pivot_row[index] - factor * of_pivot_row) / last_pivot;
+                }
+            }
+            last_pivot = pivot_row[index];
+        }
+        let narrow = |cell: &i128| u64::try_from(*cell).expect("a minor is small and not negative");
+        let numerators = rows.iter().map(|row| row[size..].iter().map(narrow).collect()).collect();
+        Self { numerators, determinant: narrow(&last_pivot) }
+    }
+}
+
+impl Progress {
+    /// Removes the entries into the lowest group, and returns their states and probabilities.
+    fn take_first_group(&mut self) -> (Vec<State>, Vec<BigUint>) {
+        let (mut states, mut entries) = (Vec::new(), Vec::new());
+        while let Some(entry) = self.entries.first_entry()
+            && states.first().is_none_or(|first| entry.key().is_in_group_of(*first))
+        {
+            states.push(*entry.key());
+            entries.push(entry.remove());
+        }
+        (states, entries)
     }
 
-    /// Solves the states in descending order. States that differ only in the puck are solved
-    /// together, because only the puck can return to an earlier value.
-    fn solve(mut self) -> [BigRational; 4] {
-        let mut solved: BTreeMap<State, Expected> = BTreeMap::new();
-        while let Some((last, _)) = self.states.last_key_value() {
-            let together = self.states.split_off(&State { point: None, ..*last });
-            let values = solve_together(&together, &solved);
-            solved.extend(together.into_keys().zip(values));
+    /// Returns the expected visits to a group's states, divided by 36, given the `entries` into its
+    /// first ones. It extends the denominator as far as they need.
+    fn visits(&mut self, inverse: &Inverse, entries: &[BigUint]) -> Vec<BigUint> {
+        let product = |row: &Vec<u64>| entries.iter().zip(row).map(|(entry, n)| entry * *n).sum();
+        let products: Vec<BigUint> = inverse.numerators.iter().map(product).collect();
+        // Euclid's algorithm, for the part of the determinant that divides all products.
+        let mut common = inverse.determinant;
+        for product in &products {
+            let mut rest = u64::try_from(product % common).expect("a remainder is small");
+            while rest != 0 {
+                (common, rest) = (rest, common % rest);
+            }
         }
-        solved.remove(&self.start).expect("the start is among the states").reduced()
+        if common < inverse.determinant {
+            let numerators = self.entries.values_mut().chain(&mut self.sums);
+            for number in numerators.chain([&mut self.denominator]) {
+                *number *= inverse.determinant / common;
+            }
+        }
+        products.into_iter().map(|product| product / common).collect()
+    }
+
+    /// Adds the results of the rolls from one state in the group of `member`.
+    fn add(&mut self, member: State, rolled: &Rolled, visits: &BigUint) {
+        for (sum, own) in self.sums.iter_mut().zip(rolled.sums).filter(|(_, own)| *own > 0) {
+            *sum += visits * own;
+        }
+        for (next, ways) in rolled.next.iter().filter(|(next, _)| !next.is_in_group_of(member)) {
+            *self.entries.entry(*next).or_default() += visits * *ways;
+        }
     }
 }
 
@@ -330,55 +422,4 @@ fn follows_the_puck(bet: Bet, rules: &Rules) -> bool {
         Decided::ByRoll { .. } => Number::ALL.iter().any(|on| decided(Some(*on)) != decided(None)),
         Decided::ByHistory(side_bet) => side_bet.follows_the_puck(),
     }
-}
-
-/// Solves `36 x = ways between these states . x + known values` by Gaussian elimination.
-fn solve_together(
-    states: &BTreeMap<State, Rolled>,
-    solved: &BTreeMap<State, Expected>,
-) -> Vec<Expected> {
-    let integer = |value: u128| BigRational::from_integer(value.into());
-    let index: BTreeMap<&State, usize> = states.keys().zip(0..).collect();
-    let nothing = integer(0);
-    let mut ways: Vec<Vec<BigRational>> = Vec::new();
-    let mut known: Vec<Expected> = Vec::new();
-    for (row, rolled) in states.values().enumerate() {
-        let numerators = [rolled.worth, rolled.wins, rolled.pushes, 36].map(BigInt::from);
-        let mut own = Expected { numerators, denominator: 1.into() };
-        let mut to = alloc::vec![nothing.clone(); states.len()];
-        to[row] = integer(36);
-        for (next, count) in &rolled.next {
-            let count = integer(u128::from(*count));
-            match index.get(next) {
-                Some(column) => to[*column] -= count,
-                None => own.add(&solved[next], &count),
-            }
-        }
-        ways.push(to);
-        known.push(own);
-    }
-    for pivot in (1..ways.len()).rev() {
-        let (above, below) = ways.split_at_mut(pivot);
-        let (known_above, known_below) = known.split_at_mut(pivot);
-        for (row, known) in above.iter_mut().zip(known_above) {
-            let factor = &row[pivot] / &below[0][pivot];
-            if factor == nothing {
-                continue;
-            }
-            for (cell, of_pivot) in row.iter_mut().zip(&below[0][..=pivot]) {
-                *cell -= &factor * of_pivot;
-            }
-            known.add(&known_below[0], &-factor);
-        }
-    }
-    let mut values: Vec<Expected> = Vec::new();
-    for (ways, mut own) in ways.iter().zip(known) {
-        for (factor, value) in ways.iter().zip(&values) {
-            if *factor != nothing {
-                own.add(value, &-factor);
-            }
-        }
-        values.push(own.divided_by(&ways[values.len()]));
-    }
-    values
 }
