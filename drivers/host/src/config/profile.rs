@@ -1,10 +1,13 @@
 //! Profiles: named sets of defaults, defined in `profiles.toml`.
 
+use std::sync::LazyLock;
+
 use super::RawSettings;
 use super::layer::Setting;
 use super::load::value_of;
 
-const PROFILES: &str = include_str!("profiles.toml");
+static PROFILES: LazyLock<toml::Table> =
+    LazyLock::new(|| include_str!("profiles.toml").parse().expect("profiles.toml is valid TOML"));
 
 /// The kind of machine on which a node runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,22 +52,18 @@ impl Defaults {
 
     /// Returns whether the profile sets the setting `name`.
     pub(super) fn sets(self, name: &str) -> bool {
-        self.settings().contains_key(name)
+        self.settings().is_some_and(|settings| settings.contains_key(name))
     }
 
-    fn settings(self) -> toml::Table {
-        let mut profiles: toml::Table = PROFILES.parse().expect("profiles.toml is valid TOML");
-        match profiles.remove(self.name()) {
-            Some(toml::Value::Table(settings)) => settings,
-            _ => toml::Table::new(),
-        }
+    fn settings(self) -> Option<&'static toml::Table> {
+        PROFILES.get(self.name())?.as_table()
     }
 
     pub(super) fn layer(self) -> RawSettings {
         let mut layer = RawSettings::default();
-        for (name, value) in self.settings() {
-            let setting = Setting::named(&name).expect("profiles.toml has only known settings");
-            let put = value_of(value).and_then(|value| setting.put(&mut layer, value));
+        for (name, value) in self.settings().into_iter().flatten() {
+            let setting = Setting::named(name).expect("profiles.toml has only known settings");
+            let put = value_of(value.clone()).and_then(|value| setting.put(&mut layer, value));
             put.expect("profiles.toml has only valid values");
         }
         layer
@@ -77,10 +76,9 @@ mod tests {
 
     #[test]
     fn profiles_toml_defines_exactly_the_known_profiles() {
-        let profiles: toml::Table = PROFILES.parse().unwrap();
         let mut names = Defaults::ALL.map(Defaults::name);
         names.sort_unstable();
-        assert_eq!(profiles.keys().collect::<Vec<_>>(), names);
+        assert_eq!(PROFILES.keys().collect::<Vec<_>>(), names);
         assert_eq!(Defaults::Desktop.layer(), RawSettings::default());
         assert_eq!(Defaults::Mobile.layer().listen.as_deref(), Some("off"));
         for profile in Defaults::ALL {
