@@ -157,7 +157,7 @@ fn play_lines(
     rules: &Rules,
     keep_going: bool,
 ) -> Result<Played, PlayError> {
-    let mut player = Script { rules, hand: None, names: Names::default() };
+    let mut player = Script { rules, last_house: None, hand: None, names: Names::default() };
     let mut played = Played::default();
     let mut values = Values::new(input, LINE_BYTES as usize);
     let mut stray_lines = 0;
@@ -216,6 +216,8 @@ impl From<BadField> for Stop {
 
 struct Script<'r> {
     rules: &'r Rules,
+    /// The last rules that a hand has stated, and their meaning. An export repeats them.
+    last_house: Option<(House, Rules)>,
     hand: Option<Hand>,
     names: Names,
 }
@@ -285,14 +287,19 @@ impl Script<'_> {
     }
 
     fn begin(
-        &self,
+        &mut self,
         house: Option<House>,
         bankroll: Option<Chips>,
         bank: Option<Chips>,
     ) -> Result<Hand, BadField> {
-        let rules = match house {
-            Some(house) => house.normalized().rules("rules")?,
-            None => self.rules.clone(),
+        let rules = match (house, &self.last_house) {
+            (Some(house), Some((last, rules))) if house == *last => rules.clone(),
+            (Some(house), _) => {
+                let rules = house.clone().normalized().rules("rules")?;
+                self.last_house = Some((house, rules.clone()));
+                rules
+            }
+            (None, _) => self.rules.clone(),
         };
         let bankroll = bankroll.ok_or_else(|| bad("bankroll", "a hand needs a bankroll".into()))?;
         let field = if bank == Some(Chips::ZERO) { "bank" } else { "bankroll" };
@@ -347,6 +354,20 @@ mod tests {
                 "\n"
             )
         );
+    }
+
+    #[test]
+    fn each_hand_has_the_rules_that_it_states() {
+        let steps = r#""bankroll":100,"steps":[{"dice":[1,1]}]"#;
+        let hand = |preset: Option<&str>| match preset {
+            Some(preset) => format!(r#"{{"rules":{{"preset":"{preset}"}},{steps}}}"#),
+            None => format!("{{{steps}}}"),
+        };
+        let (crapless, standard) = (Some("crapless"), Some("standard"));
+        let text = [crapless, crapless, None, crapless, standard].map(hand).concat();
+        let answers = played(&text, false).1;
+        let has_point = answers.lines().map(|line| line.contains(r#""point":2"#));
+        assert_eq!(Vec::from_iter(has_point), [true, true, false, true, false]);
     }
 
     #[test]

@@ -24,7 +24,9 @@ pub(super) struct Names {
 impl Names {
     /// Returns the id of a name.
     pub(super) fn id(&mut self, typed: &str) -> Result<Name, String> {
-        let name = visible(typed);
+        // Every action names its player, and normalizing a key would cost more than playing.
+        let is_plain = typed.bytes().all(|byte| byte.is_ascii_graphic());
+        let name = if is_plain { typed.to_owned() } else { visible(typed) };
         let lower = name.to_uppercase().to_lowercase();
         if name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return lower.parse().map_err(|_| "this key is reserved: use another".into());
