@@ -4,11 +4,13 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use bitcraps_protocol::chain::State;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::night::{NightResults, Row, standings};
 #[cfg(feature = "std")]
 use bitcraps_protocol::night::{NightView, Tournament};
 
+use crate::names::Directory;
 use crate::{GameView, PersonView, RankView, StandingsView};
 
 impl GameView {
@@ -60,6 +62,23 @@ impl StandingsView {
     pub fn shown(&self) -> impl Iterator<Item = &RankView> {
         let rows = self.players.iter().filter(|row| !row.is_hidden);
         rows.clone().filter(|row| row.place.is_some()).chain(rows.filter(|row| row.place.is_none()))
+    }
+
+    /// Lists the rows of the players whom the host has forgotten.
+    #[doc(hidden)]
+    pub fn forgotten(&mut self) -> impl Iterator<Item = &mut RankView> {
+        self.players.iter_mut().filter(|row| row.last_night.is_none())
+    }
+
+    /// Adds the labels and chips of those players.
+    #[doc(hidden)]
+    pub fn describe_forgotten(&mut self, state: &State) {
+        let names = Directory::of(state);
+        for row in self.forgotten() {
+            let key = row.player.key();
+            row.player.called = names.label(&key);
+            row.chips = state.account(&key).unwrap_or_default().balance.0;
+        }
     }
 
     fn rank(&mut self, host: PeerId, results: &NightResults) {

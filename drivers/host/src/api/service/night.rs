@@ -113,16 +113,22 @@ impl Service {
         if let Some(report) = report {
             (game.score_check, game.awards) = (Some(report.check), report.awards);
         }
-        for row in game.tonight.players.iter_mut().filter(|row| row.last_night.is_none()) {
+        if game.tonight.forgotten().next().is_none() {
+            return Ok(game);
+        }
+        if !self.is_light {
+            return ask::query(&self.handle, move |node| {
+                game.tonight.describe_forgotten(node.state());
+                game
+            })
+            .await;
+        }
+        for row in game.tonight.forgotten() {
             let key = row.player.key();
             if let Some(label) = self.labeller.of_event(key).await {
                 row.player.called = label;
             }
-            let account = match self.is_light {
-                true => reader.account_entry(key).await?.1,
-                false => ask::query(&self.handle, move |node| node.state().account(&key)).await?,
-            };
-            row.chips = account.unwrap_or_default().balance.0;
+            row.chips = reader.account_entry(key).await?.1.unwrap_or_default().balance.0;
         }
         Ok(game)
     }

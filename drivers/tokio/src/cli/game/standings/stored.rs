@@ -37,15 +37,11 @@ pub(crate) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Opt
 
 /// Names the players whom the host has forgotten, and adds their chips as of the last stored block.
 pub(crate) fn describe_forgotten(data_dir: &DataDir, games: &mut [GameView]) -> anyhow::Result<()> {
-    let rows = games.iter_mut().flat_map(|game| &mut game.tonight.players);
-    let rows = Vec::from_iter(rows.filter(|row| row.last_night.is_none()));
-    if !rows.is_empty()
+    if games.iter_mut().any(|game| game.tonight.forgotten().next().is_some())
         && let Some(LastFinal { state, .. }) = last_final(data_dir, &data_dir.genesis()?)?
     {
-        let names = Directory::of(&state);
-        for row in rows {
-            row.player.called = names.label(&row.player.key());
-            row.chips = state.account(&row.player.key()).unwrap_or_default().balance.0;
+        for game in games {
+            game.tonight.describe_forgotten(&state);
         }
     }
     Ok(())
