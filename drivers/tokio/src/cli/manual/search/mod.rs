@@ -109,7 +109,7 @@ pub(super) fn pages_with_phrase<'a>(pages: &'a [Page], text: &str) -> Vec<&'a Pa
     let unwrap = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let phrase = unwrap(&text.to_lowercase());
     let has_phrase = |page: &&Page| {
-        let text = page.text.to_lowercase();
+        let text = words::lowercase(page.text);
         // Unwrapping is slow, and few pages have all the words.
         phrase.len() <= text.len()
             && phrase.split(' ').all(|word| text.contains(word))

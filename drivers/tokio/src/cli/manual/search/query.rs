@@ -82,7 +82,7 @@ pub(super) struct Query {
     pub(super) terms: Vec<Term>,
     stems: Vec<Stem>,
     /// Indices into `stems` by [`initials`], so that few words of a text need stemming.
-    by_initials: Vec<Vec<usize>>,
+    by_initials: Box<[Vec<usize>]>,
     /// The words of the texts so far that start like a stem, and the index of their stem.
     stemmed: RefCell<BTreeMap<String, Option<usize>>>,
 }
@@ -99,7 +99,7 @@ impl Query {
         let mut query = Self {
             terms: Vec::new(),
             stems: Vec::new(),
-            by_initials: vec![Vec::new(); INITIALS],
+            by_initials: vec![Vec::new(); INITIALS].into(),
             stemmed: RefCell::default(),
         };
         let text = text.to_ascii_lowercase().replace(['“', '”'], "\"");
@@ -172,7 +172,7 @@ impl Query {
 
     fn intern(&mut self, text: String) -> usize {
         self.stems.iter().position(|known| known.text == text).unwrap_or_else(|| {
-            self.by_initials[initials(&text)].push(self.stems.len());
+            self.by_initials[initials(text.as_bytes())].push(self.stems.len());
             self.stems.push(Stem { text, ends: Vec::new() });
             self.stems.len() - 1
         })
@@ -183,7 +183,7 @@ impl Query {
         let mut found = Vec::new();
         // The stems of the latest words, since the last word that the query lacks.
         let mut run = Vec::new();
-        words::for_each(&text.to_ascii_lowercase(), |word| {
+        words::for_each(&words::lowercase(text), |word| {
             let Some(stem) = self.stem_index(word) else { return run.clear() };
             run.push(stem);
             for &term in &self.stems[stem].ends {
@@ -195,12 +195,13 @@ impl Query {
         found
     }
 
-    fn stem_index(&self, word: &str) -> Option<usize> {
+    fn stem_index(&self, word: &[u8]) -> Option<usize> {
         let candidates = &self.by_initials[initials(word)];
-        let starts_like = |&at: &usize| word.starts_with(prefix(&self.stems[at].text));
+        let starts_like = |&at: &usize| word.starts_with(prefix(&self.stems[at].text).as_bytes());
         if candidates.is_empty() || !candidates.iter().any(starts_like) {
             return None;
         }
+        let word = words::as_text(word);
         if let Some(&index) = self.stemmed.borrow().get(word) {
             return index;
         }
@@ -214,8 +215,8 @@ impl Query {
 const INITIALS: usize = 1 << 10;
 
 /// Hashes a word's first two letters, which its stem shares.
-fn initials(word: &str) -> usize {
-    let hash = match *word.as_bytes() {
+fn initials(word: &[u8]) -> usize {
+    let hash = match *word {
         [first, second, ..] => first as usize * 31 + second as usize,
         [first] => first as usize,
         [] => 0,

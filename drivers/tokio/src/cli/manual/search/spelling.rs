@@ -20,16 +20,17 @@ pub(super) fn nearest(typed: &str, sections: &[Section], also_known: &str) -> Op
     let initial = typed.as_bytes()[0];
     let mut counts = BTreeMap::<String, usize>::new();
     let mut count_in = |text: &str| {
-        let text = text.to_ascii_lowercase();
+        let text = words::lowercase(text);
         // What follows the previous word in `typed`, if that starts with it.
         let mut rest = None;
         words::for_each(&text, |word| {
             if rest.take() == Some(word) {
                 let first = &typed[..typed.len() - word.len()];
-                *counts.entry(format!("{first} {word}")).or_default() += 1;
+                *counts.entry(format!("{first} {}", words::as_text(word))).or_default() += 1;
             }
-            if word.as_bytes()[0] == initial {
-                rest = typed.strip_prefix(word);
+            if word[0] == initial {
+                let word = words::as_text(word);
+                rest = typed.strip_prefix(word).map(str::as_bytes);
                 if word.len().abs_diff(typed.len()) <= max_edits {
                     *counts.entry(word.to_owned()).or_default() += 1;
                 }
