@@ -225,7 +225,9 @@ impl Client {
 
     /// Returns an account's history.
     pub async fn history(&self, query: &HistoryQuery) -> Result<HistoryView, ClientError> {
-        self.get(&format!("/v1/history?{}", history_query(query))).await
+        let path = format!("/v1/history?{}", history_query(query));
+        let json = self.fetch(Method::GET, &path, Bytes::new(), REQUEST_TIMEOUT).await?;
+        HistoryView::from_json(&json).map_err(unreadable)
     }
 
     /// Returns one page of a ledger, for reading all of it from the oldest entry on.
@@ -235,7 +237,9 @@ impl Client {
         HistoryCursor { bank, from }: HistoryCursor,
     ) -> Result<HistoryPageView, ClientError> {
         let query = history_query(query);
-        self.get(&format!("/v1/history/pages?from={from}&bank={bank}&{query}")).await
+        let path = format!("/v1/history/pages?from={from}&bank={bank}&{query}");
+        let json = self.fetch(Method::GET, &path, Bytes::new(), REQUEST_TIMEOUT).await?;
+        HistoryPageView::from_json(&json).map_err(unreadable)
     }
 
     /// Sends a chat message to a table or a peer.
@@ -398,6 +402,17 @@ impl Client {
         body: Bytes,
         time_limit: Duration,
     ) -> Result<T, ClientError> {
+        serde_json::from_slice(&self.fetch(method, path, body, time_limit).await?)
+            .map_err(unreadable)
+    }
+
+    async fn fetch(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        time_limit: Duration,
+    ) -> Result<Bytes, ClientError> {
         let exchange = || async {
             let response = self.send(method.clone(), path, body.clone()).await?;
             let is_success = response.status().is_success();
@@ -409,7 +424,7 @@ impl Client {
             let answer = timeout(time_limit, exchange()).await;
             let delay = match answer.map_err(|_| ClientError::Broken("timed out".into()))? {
                 Err(ClientError::Refused(why)) if retries > 0 => why.retry_after().ok_or(why)?,
-                answer => return serde_json::from_slice(&answer?).map_err(unreadable),
+                answer => return answer,
             };
             retries -= 1;
             sleep(delay).await;

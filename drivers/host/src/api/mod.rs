@@ -26,6 +26,7 @@ mod hand_file;
 mod hands;
 mod head;
 mod history;
+mod history_json;
 mod hub;
 mod idempotency;
 mod inclusion;

@@ -71,7 +71,7 @@ pub(super) fn pasteable(text: &str) -> Cow<'_, str> {
 }
 
 fn with_start<'a>(text: &'a str, start: &str) -> Cow<'a, str> {
-    if start == NAME {
+    if start == NAME || !text.contains(NAME) {
         return text.into();
     }
     let complete = |line: &str| {
