@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
-use clap::{Command, CommandFactory as _};
 
 use super::{Cli, TableNames};
 
@@ -75,7 +75,7 @@ fn errors(root: &mut Command, page: &str, is_manual: bool) -> Vec<String> {
 #[test]
 fn cited_commands_parse() {
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut root = TableNames::default().attach_to(Cli::command());
+    let mut root = Cli::define(&|_| true, Some(&TableNames::default()));
     let mut found = Vec::new();
     for source in SOURCES {
         let pages = pages(repository.join(source));
@@ -90,7 +90,7 @@ fn cited_commands_parse() {
 
 #[test]
 fn stale_commands_are_found() {
-    let mut root = Cli::command();
+    let mut root = Cli::definition();
     for page in [
         "`network blocks`",
         "`host --rols 5`",

@@ -37,6 +37,7 @@ pub(crate) const OTHER_RULES: &str = "Before `again`, you can change goal, rebuy
 
 /// The subcommands of `game`. Only the tools need a running node.
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum GameCommand {
     #[command(flatten)]
     Tool(Game),
@@ -80,6 +81,7 @@ pub(crate) struct GameRestore {
 
 /// The host's tools.
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Game {
     /// Show the game: its rules, players, invitation and open requests
     Show(Host),

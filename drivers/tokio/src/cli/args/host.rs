@@ -25,14 +25,15 @@ While it runs, type `help` for the host's commands. To play, open your private l
 `bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
 
 /// Replaces the node's help for `--web`, whose default differs.
-pub(super) const WEB_HELP: &str =
+const WEB_HELP: &str =
     "Address on which to serve the web page, or off [env: BITCRAPS_WEB=] [default: 0.0.0.0:7713]";
 
 /// Replaces the node's help for `--light`.
-pub(super) const LIGHT_HELP: &str =
-    "Not supported: a host needs a full node [env: BITCRAPS_LIGHT=on]";
+const LIGHT_HELP: &str = "Not supported: a host needs a full node [env: BITCRAPS_LIGHT=on]";
 
 #[derive(Debug, Args)]
+#[command(mut_arg("web", |flag| flag.help(WEB_HELP)))]
+#[command(mut_arg("light", |flag| flag.help(LIGHT_HELP)))]
 pub(crate) struct Host {
     /// The name of the network and its table [default: the existing network's, or game night]
     pub(crate) name: Option<String>,
@@ -176,7 +177,6 @@ pub(super) fn typed(matches: &ArgMatches) -> Vec<HostOption> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
 
     use super::*;
     use crate::cli::args::{Cli, Command};
@@ -184,7 +184,7 @@ mod tests {
     fn parse(line: &str) -> Result<Host, String> {
         let line = format!("bitcraps host {line}");
         let matches =
-            Cli::command().try_get_matches_from(join_length(line.split(' ').map(Into::into)));
+            Cli::definition().try_get_matches_from(join_length(line.split(' ').map(Into::into)));
         let matches = matches.map_err(|error| error.to_string())?;
         let Command::Host(host) = Cli::of(matches).unwrap().command else { panic!("{line}") };
         host.check_new_name()?;

@@ -151,7 +151,6 @@ fn shorten(mut command: Command) -> Command {
 #[cfg(test)]
 mod tests {
     use bitcraps_host::config::DEFAULT_WEB;
-    use clap::CommandFactory as _;
 
     use super::*;
     use crate::cli::args::Cli;
@@ -160,7 +159,7 @@ mod tests {
 
     /// Returns every command, the root first, for a terminal of 100 columns.
     fn commands() -> Vec<Command> {
-        let mut root = arrange(Cli::command()).term_width(100).disable_help_subcommand(true);
+        let mut root = arrange(Cli::definition()).term_width(100).disable_help_subcommand(true);
         root.build();
         let mut pending = vec![root];
         let mut all = Vec::new();
@@ -211,7 +210,7 @@ mod tests {
     #[test]
     fn sim_leads_to_the_simulator_and_other_typos_to_a_command() {
         for (typed, is_simulator) in [("sim", true), ("sitt", false)] {
-            let error = Cli::command().try_get_matches_from(["bitcraps", typed]).unwrap_err();
+            let error = Cli::definition().try_get_matches_from(["bitcraps", typed]).unwrap_err();
             let text = with_simulator_tip(error).to_string();
             assert_eq!(text.contains("bitcraps-sim"), is_simulator, "{text}");
             assert_eq!(text.contains("'sit'"), !is_simulator, "{text}");
@@ -239,7 +238,7 @@ mod tests {
 
     #[test]
     fn host_help_describes_a_host() {
-        let root = Cli::command();
+        let root = Cli::definition();
         let help = |id: &str| {
             let mut options = root.find_subcommand("host").unwrap().get_arguments();
             options.find(|option| option.get_id() == id).unwrap().get_help().unwrap().to_string()

@@ -42,7 +42,6 @@ fn is_end_of_question(word: &OsString) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
 
     use super::super::Cli;
     use super::*;
@@ -65,7 +64,7 @@ mod tests {
             let typed = line.split(' ').map(|word| word.replace('_', "").into()).collect();
             let escaped: Vec<OsString> =
                 line.split(' ').map(|word| word.replace('_', " ").into()).collect();
-            assert_eq!(escape_options(&Cli::command(), typed), escaped);
+            assert_eq!(escape_options(&Cli::definition(), typed), escaped);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Command-line definitions: commands, arguments, flags and help text.
 
+pub(crate) mod deferred;
 mod dev;
 #[cfg(test)]
 mod docs;
@@ -23,6 +24,7 @@ use std::path::PathBuf;
 use bitcraps_host::api::{Consistency, IdempotencyKey};
 use bitcraps_host::config::Overrides;
 use bitcraps_protocol::chain::TransactionId;
+use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 pub(crate) use dev::{Dev, Fault};
 use help::{
@@ -51,7 +53,6 @@ const GLOBAL: &str = "Options for every command";
 /// A peer-to-peer craps table: nodes agree on bets, dice and chips without trusting each other
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps", version, after_help = EXAMPLES, max_term_width = 100)]
-#[command(mut_subcommands(reads::add_options))]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: Global,
@@ -65,12 +66,46 @@ pub(crate) struct Cli {
 impl Cli {
     /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
-        let mut command = names.attach_to(layout::arrange(Self::command()));
-        let words = manual::escape_options(&command, host::join_length(std::env::args_os()));
-        let matches = command.try_get_matches_from_mut(words);
+        let words = host::join_length(std::env::args_os());
+        let typed = words.clone();
+        let define = || Self::define(&|name| typed.iter().any(|word| word == name), Some(names));
+        let mut command = define();
+        let words = manual::escape_options(&command, words);
+        let matches =
+            command.try_get_matches_from_mut(&words).or_else(|error| match error.kind() {
+                ErrorKind::DisplayVersion => Err(error),
+                // Only now is the layout of the help worth its time.
+                _ => layout::arrange(define()).try_get_matches_from(&words),
+            });
         let matches =
             matches.unwrap_or_else(|error| exit::with_usage(&layout::with_simulator_tip(error)));
         Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))
+    }
+
+    /// Returns the definition of all commands. Use it instead of `command`, which lacks arguments.
+    pub(crate) fn definition() -> clap::Command {
+        Self::define(&|_| true, None)
+    }
+
+    /// Returns a definition in which only the wanted commands have arguments. Without `names`,
+    /// tables must be numbers.
+    fn define(is_wanted: &dyn Fn(&str) -> bool, names: Option<&TableNames>) -> clap::Command {
+        deferred::expand(Self::command(), is_wanted, &|path, command| {
+            let command = match path {
+                "bet" => command.after_long_help(help::bets()),
+                _ => reads::add_options(path, command),
+            };
+            match names {
+                Some(names) => names.attach_to(command),
+                None => command,
+            }
+        })
+    }
+
+    /// Parses a line that was typed in a running program, in which tables must be numbers.
+    pub(crate) fn of_words(words: &[&str]) -> Result<Self, clap::Error> {
+        let command = Self::define(&|name| words.contains(&name), None);
+        command.try_get_matches_from(words).and_then(Self::of)
     }
 
     /// Converts a parsed command line.
@@ -138,11 +173,10 @@ pub(crate) struct Global {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Command {
     /// Host a game night: create or resume a network, open a table, and print one link for all
     #[command(after_help = host::EXAMPLES)]
-    #[command(mut_arg("web", |flag| flag.help(host::WEB_HELP)))]
-    #[command(mut_arg("light", |flag| flag.help(host::LIGHT_HELP)))]
     Host(Host),
     /// Run a local test network with bot players
     Dev(Dev),
@@ -370,7 +404,28 @@ mod tests {
 
     #[test]
     fn definitions_pass_clap_assertions() {
-        Cli::command().debug_assert();
+        Cli::definition().debug_assert();
+    }
+
+    #[test]
+    fn only_the_named_command_gets_its_arguments() {
+        fn with_arguments(command: &clap::Command) -> Vec<&str> {
+            let own = command.get_arguments().next().map(|_| command.get_name());
+            own.into_iter().chain(command.get_subcommands().flat_map(with_arguments)).collect()
+        }
+        let root = Cli::define(&|name| ["table", "fund"].contains(&name), None);
+        let mut found = with_arguments(&root);
+        // Their attributes change an argument, which clap cannot defer.
+        found.retain(|name| !Play::has_subcommand(name));
+        assert_eq!(found, ["bitcraps", "fund"]);
+    }
+
+    #[test]
+    fn comments_on_arguments_do_not_replace_a_description() {
+        let mut root = Cli::definition();
+        root.build();
+        let about = root.find_subcommand("chat").unwrap().get_about().unwrap();
+        assert_eq!(about.to_string(), "Chat at a table, or with one peer");
     }
 
     #[test]
@@ -412,7 +467,7 @@ mod tests {
     fn table_names_resolve_to_numbers() {
         let read = |names: &TableNames| {
             let line = ["bitcraps", "table", "show", "kitchen"];
-            let mut matches = names.attach_to(Cli::command()).get_matches_from(line);
+            let mut matches = Cli::define(&|_| true, Some(names)).get_matches_from(line);
             match Cli::from_arg_matches_mut(&mut matches).unwrap().command {
                 Command::Table(Table::Show { table: Some(table) }) => table,
                 other => panic!("{other:?} is not `table show`"),

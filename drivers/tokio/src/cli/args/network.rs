@@ -9,6 +9,7 @@ use super::any_chips;
 use super::help::{CHANGE_HELP, NETWORK_EXAMPLES, ROTATE_HELP, SUCCESSOR_HELP, UPGRADE_HELP};
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Network {
     /// Create a network from its validators' cards
     #[command(after_help = NETWORK_EXAMPLES)]
@@ -92,6 +93,7 @@ pub(crate) enum Network {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Successor {
     /// Found a successor on this full node's last final state, and write it to a file
     Found(FoundSuccessor),

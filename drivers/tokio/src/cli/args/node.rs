@@ -56,6 +56,7 @@ pub(crate) struct JoinAs {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Key {
     /// Print this node's validator card, creating an identity if there is none
     Card,
@@ -124,6 +125,7 @@ pub(crate) struct BackupTarget {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Backup {
     /// Create a backup; the node may be running
     Create {
@@ -179,6 +181,7 @@ pub(crate) enum Backup {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Store {
     /// Check the whole journal of a stopped node, without modifying it
     Check,

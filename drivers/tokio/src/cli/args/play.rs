@@ -2,7 +2,6 @@
 
 use clap::{Arg, Args, Subcommand};
 
-use super::help::bets;
 use super::{Change, Round};
 
 #[derive(Debug, Subcommand)]
@@ -12,7 +11,7 @@ pub(crate) enum Play {
     /// Leave a table: your bets come down, except contract bets, which play out
     Stand(Seating),
     /// Place a bet, or add to one
-    #[command(after_help = "`bitcraps bet --help` lists all bets.", after_long_help = bets())]
+    #[command(after_help = "`bitcraps bet --help` lists all bets.")]
     #[command(override_usage = "bitcraps bet [OPTIONS] [TABLE] <BET> <AMOUNT>")]
     #[command(mut_arg("words", words("The bet and the number of chips: pass 10, or place 6 12")))]
     Bet(Call),

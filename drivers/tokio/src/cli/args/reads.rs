@@ -22,15 +22,10 @@ const FRESH: &str = "fresh";
 const STALE: &str = "stale";
 const MIN_HEIGHT: &str = "min-height";
 
-/// Adds the options to a top-level command, or to those of its subcommands that take them.
-pub(super) fn add_options(command: Command) -> Command {
-    add_below("", command)
-}
-
-fn add_below(parent: &str, command: Command) -> Command {
-    let path = format!("{parent}{}", command.get_name());
-    if !COMMANDS.contains(&path.as_str()) {
-        return command.mut_subcommands(|child| add_below(&format!("{path} "), child));
+/// Adds the options to the command at `path`, if it takes them.
+pub(super) fn add_options(path: &str, command: Command) -> Command {
+    if !COMMANDS.contains(&path) {
+        return command;
     }
     let fresh = Arg::new(FRESH).long(FRESH).action(ArgAction::SetTrue);
     let stale = Arg::new(STALE).long(STALE).action(ArgAction::SetTrue).conflicts_with(FRESH);
@@ -59,7 +54,6 @@ pub(super) fn demand(mut matches: &ArgMatches) -> Option<Consistency> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
 
     use super::*;
     use crate::cli::args::Cli;
@@ -68,7 +62,7 @@ mod tests {
     fn only_reading_commands_have_a_demand() {
         let parse = |line: &str| {
             let words = ["bitcraps"].into_iter().chain(line.split(' '));
-            demand(&Cli::command().try_get_matches_from(words).unwrap())
+            demand(&Cli::definition().try_get_matches_from(words).unwrap())
         };
         for command in COMMANDS {
             let line = command.replace("receipt", "receipt 1:1");

@@ -61,6 +61,7 @@ pub(crate) struct Odds {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Hand {
     /// Replay hands from a file, offline
     #[command(after_help = HAND_EXAMPLES)]
@@ -153,6 +154,7 @@ pub(crate) struct HouseOptions {
 }
 
 #[derive(Debug, Subcommand)]
+#[command(defer = true)]
 pub(crate) enum Table {
     /// Open a table and fund its bank
     #[command(after_help = OPEN_HELP)]

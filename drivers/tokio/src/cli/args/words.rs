@@ -145,12 +145,11 @@ impl TableNames {
 
     /// Makes every table argument of `command` accept a name.
     pub(super) fn attach_to(&self, command: Command) -> Command {
-        let command = command.mut_args(|argument| match argument.get_id().as_str() {
+        command.mut_args(|argument| match argument.get_id().as_str() {
             "table" => argument.value_parser(self.clone()),
             "roll" => argument.value_parser(RollParser(self.clone())),
             _ => argument,
-        });
-        command.mut_subcommands(|command| self.attach_to(command))
+        })
     }
 }
 

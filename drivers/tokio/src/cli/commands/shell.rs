@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use clap::CommandFactory as _;
 use clap_complete::Shell;
 
 use crate::cli::args::Cli;
@@ -13,16 +12,16 @@ use crate::cli::shell::NAME;
 pub(crate) fn completions(shell: Shell) -> std::io::Result<()> {
     // The generator panics if a write fails, as it does on a closed pipe.
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), NAME, &mut script);
+    clap_complete::generate(shell, &mut Cli::definition(), NAME, &mut script);
     write_stdout(&script)
 }
 
 pub(crate) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
     let Some(directory) = directory else {
-        return Ok(clap_mangen::Man::new(Cli::command()).render(&mut std::io::stdout())?);
+        return Ok(clap_mangen::Man::new(Cli::definition()).render(&mut std::io::stdout())?);
     };
     let path = directory.display();
-    let mut command = Cli::command().disable_help_subcommand(true);
+    let mut command = Cli::definition().disable_help_subcommand(true);
     command.build();
     std::fs::create_dir_all(&directory)
         .and_then(|()| write_pages(&command, &directory))
@@ -48,9 +47,9 @@ mod tests {
     fn completions_and_man_pages_cover_every_command() {
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let mut text = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), NAME, &mut text);
+            clap_complete::generate(shell, &mut Cli::definition(), NAME, &mut text);
             let text = String::from_utf8(text).unwrap();
-            for command in Cli::command().get_subcommands() {
+            for command in Cli::definition().get_subcommands() {
                 assert!(text.contains(command.get_name()), "{shell}: {}", command.get_name());
             }
         }

@@ -9,7 +9,7 @@ use std::time::Instant;
 use bitcraps_api::{CauseCode, ChatRequest, OperationRequest, TableSummary, saved_text};
 use bitcraps_host::api::table_named;
 use bitcraps_protocol::craps::spoken;
-use clap::{Parser as _, Subcommand as _};
+use clap::Subcommand as _;
 use tokio::signal::ctrl_c;
 use tokio::sync::mpsc::{Receiver, channel};
 
@@ -186,7 +186,7 @@ async fn act(
             let (command, rest) = if is_bare_bet(line) { ("bet", line) } else { (command, rest) };
             let table = table.to_string();
             let words = ["bitcraps", command, &table].into_iter().chain(rest.split_whitespace());
-            match Cli::try_parse_from(words).map(|cli| cli.command) {
+            match Cli::of_words(&Vec::from_iter(words)).map(|cli| cli.command) {
                 Ok(Command::Play(command)) => play::run(session, command).await?,
                 Ok(_) => return Err(unknown(command)),
                 Err(error) => {

@@ -3,7 +3,7 @@
 use bitcraps_host::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio_node::backup::target;
 use bitcraps_tokio_node::plugin;
-use clap::{Command, CommandFactory as _};
+use clap::Command;
 use serde::Serialize;
 use serde_json::json;
 
@@ -82,7 +82,7 @@ fn template() -> String {
             .to_owned();
     let flags = Overrides::without_data_dir();
     let (_, defaults) = Settings::explain(flags, []);
-    let command = Cli::command();
+    let command = Cli::definition();
     let node = command.find_subcommand("node").expect("`node` is a subcommand");
     for choice in defaults {
         let Some(help) = help(node, &choice.name).or_else(|| help(&command, &choice.name)) else {

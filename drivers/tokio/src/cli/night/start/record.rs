@@ -62,7 +62,7 @@ impl Record {
 #[cfg(unix)]
 mod tests {
     use bitcraps_protocol::craps::Chips;
-    use clap::{Args as _, CommandFactory as _};
+    use clap::Args as _;
 
     use super::*;
     use crate::cli::args::{Cli, Command, HouseOptions};
@@ -78,7 +78,7 @@ mod tests {
         /// Begins a night, and returns its house rules.
         fn host(&self, line: &str) -> HouseRules {
             let words = shlex::split(&format!("bitcraps host {line}")).unwrap();
-            let matches = Cli::command().try_get_matches_from(words).unwrap();
+            let matches = Cli::definition().try_get_matches_from(words).unwrap();
             let Command::Host(host) = Cli::of(matches).unwrap().command else { panic!("{line}") };
             let data_dir = DataDir::new(self.0.path());
             let named = HouseRules::named(&host.house).unwrap();

@@ -84,7 +84,6 @@ impl Tonight {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
 
     use super::Restart::{Continue, NewNight, RenewLink};
     use super::*;
@@ -92,7 +91,7 @@ mod tests {
 
     fn parse(line: &str) -> Host {
         let words = ["bitcraps", "host"].into_iter().chain(line.split_whitespace());
-        let cli = Cli::of(Cli::command().get_matches_from(words)).unwrap();
+        let cli = Cli::of(Cli::definition().get_matches_from(words)).unwrap();
         let Command::Host(host) = cli.command else { panic!("{line}") };
         host
     }

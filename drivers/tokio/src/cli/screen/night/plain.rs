@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use bitcraps_api::{GameView, OperationRequest};
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::night::REMATCH;
-use clap::{CommandFactory as _, Subcommand as _};
+use clap::Subcommand as _;
 use tokio::time::sleep;
 
 use super::feed::{Feed, Update};
@@ -272,12 +272,10 @@ fn parse(line: &str) -> Result<Cli, Usage> {
         ["rebuy", next, ..] if next.starts_with("--") => &["bitcraps"],
         _ => &["bitcraps", "game"],
     };
-    Cli::command().try_get_matches_from(start.iter().chain(&words)).and_then(Cli::of).map_err(
-        |error| {
-            let why = usage_summary(&error);
-            Usage(format!("{why}; type help for a list of commands"))
-        },
-    )
+    Cli::of_words(&[start, &words].concat()).map_err(|error| {
+        let why = usage_summary(&error);
+        Usage(format!("{why}; type help for a list of commands"))
+    })
 }
 
 /// Splits a line at whitespace, except between double quotes.

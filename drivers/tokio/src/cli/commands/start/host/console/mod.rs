@@ -15,7 +15,7 @@ use anyhow::{anyhow, ensure};
 use bitcraps_host::api::Consistency;
 use bitcraps_store::data_dir::DataDir;
 use clap::error::ContextKind;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
@@ -279,7 +279,12 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
         words.splice(..2, ["last-hand".into()]);
     }
     join_name(&mut words);
-    Some(Line::try_parse_from(words))
+    let matches = definition().try_get_matches_from(words);
+    Some(matches.and_then(|mut matches| Line::from_arg_matches_mut(&mut matches)))
+}
+
+fn definition() -> clap::Command {
+    crate::cli::args::deferred::expand(Line::command(), &|_| true, &|_, command| command)
 }
 
 /// Returns a usage error without clap's references to the program's own command line.
@@ -308,7 +313,7 @@ mod tests {
 
     #[test]
     fn definitions_pass_clap_assertions() {
-        <Line as clap::CommandFactory>::command().debug_assert();
+        definition().debug_assert();
     }
 
     #[test]
