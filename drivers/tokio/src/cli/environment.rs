@@ -8,6 +8,12 @@ pub(crate) fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()
 }
 
+/// Starts a runtime without worker threads, for a command that only talks to the node. Each request
+/// would otherwise wake several threads.
+pub(crate) fn start_client_runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()
+}
+
 /// Returns the environment variables, skipping any that are not UTF-8.
 pub(crate) fn variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os()

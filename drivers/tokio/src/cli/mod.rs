@@ -58,7 +58,7 @@ use self::commands::operate::{
 };
 use self::commands::play::{self, chat, hand, odds, take_break};
 use self::commands::start::{host, join};
-use self::environment::{start_runtime, variables};
+use self::environment::{start_client_runtime, start_runtime, variables};
 use self::output::Output;
 use self::restore::advice;
 use self::session::Session;
@@ -95,6 +95,23 @@ const fn is_server(command: &Command) -> bool {
             | Command::Join(_)
             | Command::Relay(_)
             | Command::Gateway(args::gateway::Gateway { show_address: false, .. })
+    )
+}
+
+/// Returns whether `command` runs no node, and never waits for a bucket of backups.
+const fn needs_one_thread(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Screen(_)
+            | Command::Play(_)
+            | Command::Table(_)
+            | Command::Chat(_)
+            | Command::Balance { .. }
+            | Command::Health { .. }
+            | Command::History(_)
+            | Command::Standings(_)
+            | Command::Odds(_)
+            | Command::Hand(_)
     )
 }
 
@@ -161,7 +178,8 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         host::check_options(&config, arguments)?;
     }
     config.remember_flags()?;
-    let runtime = start_runtime()?;
+    let runtime =
+        if needs_one_thread(&cli.command) { start_client_runtime() } else { start_runtime() }?;
     // A note would garble the full-screen table, which shows its own errors.
     let is_client = !is_server(&cli.command) && !matches!(cli.command, Command::Screen(_));
     let work = Box::pin(async {

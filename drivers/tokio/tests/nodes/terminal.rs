@@ -3,10 +3,13 @@
 
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
-use bitcraps_api::OperationRequest;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use bitcraps_api::{ChatRequest, OperationRequest};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
+use tokio::net::{UnixListener, UnixStream};
 use tokio::process::Command;
 use tokio::time::sleep;
 
@@ -133,6 +136,76 @@ async fn keys_lead_from_the_seat_to_a_paid_bet() {
     terminal.press(&["clear; stty -a", "Enter"]).await;
     let modes = terminal.wait_for("icanon").await;
     assert!(!modes.contains("-icanon") && !modes.contains("-echo "), "{modes}");
+}
+
+/// Forwards the API of the node in `data_dir` to `directory`, and counts the requests.
+fn forward_api(data_dir: &Path, directory: &Path) -> Arc<AtomicU64> {
+    let listener = UnixListener::bind(directory.join("api.sock")).unwrap();
+    let (socket, requests) = (data_dir.join("api.sock"), Arc::new(AtomicU64::new(0)));
+    let counter = requests.clone();
+    tokio::spawn(async move {
+        while let Ok((mut client, _)) = listener.accept().await {
+            counter.fetch_add(1, Ordering::Relaxed);
+            let mut node = UnixStream::connect(&socket).await.unwrap();
+            tokio::spawn(async move { copy_bidirectional(&mut client, &mut node).await });
+        }
+    });
+    requests
+}
+
+#[tokio::test]
+#[cfg_attr(not(slow_tests), ignore = "slow: cargo test-all")]
+async fn idle_screens_neither_draw_nor_poll_and_still_show_each_change() {
+    /// The table, the seat, the status, the chat and the game.
+    const REQUESTS_PER_BLOCK: u64 = 5;
+    if !has("tmux", "an idle terminal") {
+        return;
+    }
+    let node = Node::start().await;
+    let table = node.open_table().await;
+    node.client.execute(OperationRequest::Sit { table }, |_| {}).await.unwrap();
+    let height = async || node.client.status().await.unwrap().height;
+    for (words, first_text) in [("play", "Players"), ("table watch", "come-out roll")] {
+        let directory = tempfile::tempdir().unwrap();
+        let requests = forward_api(&node.data_dir, directory.path());
+        let terminal = Terminal::open(directory.path()).await;
+        let line = format!("{BITCRAPS} --data-dir {} {words}", directory.path().display());
+        terminal.press(&[&line, "Enter"]).await;
+        terminal.wait_for(first_text).await;
+        let output = directory.path().join("output");
+        terminal.tmux(&["pipe-pane", &format!("cat >> {}", output.display())]).await;
+        let counters = async || {
+            let bytes = std::fs::metadata(&output).map_or(0, |file| file.len());
+            (height().await, requests.load(Ordering::Relaxed), bytes)
+        };
+        // The first windows may include the work of the start.
+        let mut deadline = Deadline::after(TIMEOUT);
+        loop {
+            let (started, before) = (Instant::now(), counters().await);
+            sleep(Duration::from_secs(4)).await;
+            let after = counters().await;
+            let checks = started.elapsed().as_secs() / 5 + 1;
+            let allowed = (after.0 - before.0) * REQUESTS_PER_BLOCK + checks;
+            if after.2 == before.2 && after.1 - before.1 <= allowed {
+                break;
+            }
+            assert!(!deadline.has_passed(), "{words}: from {before:?} to {after:?}");
+        }
+
+        let message = format!("hello {}", words.len());
+        node.client.chat(&ChatRequest::at(table, message.clone())).await.unwrap();
+        terminal.wait_for(&message).await;
+        let round = node.client.table(table).await.unwrap().round;
+        let bet = OperationRequest::Bet { table, round, bet: "field".into(), amount: 17 };
+        node.client.execute(bet, |_| {}).await.unwrap();
+        terminal.wait_for(if words == "play" { "17 on the table" } else { "field 17" }).await;
+        let down = OperationRequest::TakeDown { table, round, bet: "field".into(), amount: None };
+        node.client.execute(down, |_| {}).await.unwrap();
+        if words == "play" {
+            terminal.tmux(&["resize-window", "-x", "60", "-y", "20"]).await;
+            terminal.wait_for("too small").await;
+        }
+    }
 }
 
 #[tokio::test]

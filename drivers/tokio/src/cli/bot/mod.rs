@@ -17,12 +17,12 @@ use tokio::time::{sleep, timeout};
 
 use self::humans::Humans;
 use super::environment::entropy;
-use super::events::non_table_event;
+use super::events::{QUIET_INTERVAL, non_table_event};
 use super::game::tournament::line;
 use super::measure::Shared;
 use super::which_table::find;
 
-/// The polling interval while there are no events.
+/// The polling interval while there are no events, and the table is in play.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of bets per roll.
 const MAX_BETS: u64 = 3;
@@ -46,6 +46,8 @@ struct Turn {
     own: String,
     /// The round for which it has bet.
     bet_for: Option<u64>,
+    /// Whether it waits for a transaction, which ends a pause or brings a human.
+    is_idle: bool,
 }
 
 impl Bot {
@@ -55,10 +57,11 @@ impl Bot {
         let play = async {
             let mut events = self.client.events().await?;
             let own = self.client.status().await?.peer;
-            let mut turn = Turn { own, bet_for: None };
+            let mut turn = Turn { own, bet_for: None, is_idle: false };
             loop {
                 self.act(&mut turn).await?;
-                wait_for_change(&mut events).await?;
+                let limit = if turn.is_idle { QUIET_INTERVAL } else { POLL_INTERVAL };
+                wait_for_change(&mut events, limit).await?;
             }
         };
         tokio::select! {
@@ -70,7 +73,9 @@ impl Bot {
     async fn act(&mut self, turn: &mut Turn) -> Result<(), ClientError> {
         let table = self.table;
         // A player's node may still be catching up.
-        let Some((view, is_last_hand)) = self.playable_table().await? else { return Ok(()) };
+        let playable = self.playable_table().await?;
+        turn.is_idle = playable.is_none();
+        let Some((view, is_last_hand)) = playable else { return Ok(()) };
         let is_seated = view.seats.iter().any(|seat| seat.player == turn.own && !seat.leaving);
         if view.rolling || self.last_round.is_some_and(|last| view.round > last) {
             return Ok(());
@@ -87,6 +92,7 @@ impl Bot {
         }
         // The table closes only after the last hand has been played.
         if self.humans.are_expected(&view) && !is_last_hand {
+            turn.is_idle = true;
             return Ok(());
         }
         if turn.bet_for != Some(round) {
@@ -223,7 +229,7 @@ impl Bot {
 }
 
 /// Waits for an event that may change the table, or for the polling interval.
-async fn wait_for_change(events: &mut Events) -> Result<(), ClientError> {
+async fn wait_for_change(events: &mut Events, limit: Duration) -> Result<(), ClientError> {
     let something = async {
         loop {
             match events.next().await? {
@@ -243,7 +249,7 @@ async fn wait_for_change(events: &mut Events) -> Result<(), ClientError> {
             }
         }
     };
-    timeout(POLL_INTERVAL, something).await.unwrap_or(Ok(()))
+    timeout(limit, something).await.unwrap_or(Ok(()))
 }
 
 /// Chooses a random set of valid bets, starting with a line bet.

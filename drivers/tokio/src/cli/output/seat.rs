@@ -94,6 +94,26 @@ pub(crate) fn time(view: &PlayerView, roll: &str, sit: &str) -> String {
     if is_last_hand { format!("last hand; {text}") } else { text }
 }
 
+/// Returns the view with its countdowns as they are `age_ms` later.
+pub(crate) fn aged(view: &PlayerView, age_ms: u64) -> PlayerView {
+    let mut view = view.clone();
+    for left in [&mut view.betting_left_ms, &mut view.house_throws_in_ms] {
+        *left = left.map(|left| left.saturating_sub(age_ms));
+    }
+    view
+}
+
+/// Returns the time left on the countdown that [`time`] shows `age_ms` later, if one still runs.
+pub(crate) fn countdown_ms(view: &PlayerView, age_ms: u64) -> Option<u64> {
+    let ends = [view.betting_left_ms, view.house_throws_in_ms].into_iter().flatten();
+    ends.map(|end| end.saturating_sub(age_ms)).find(|left| *left > 0)
+}
+
+/// Returns the time until a running countdown shows the next second.
+pub(crate) const fn next_second_ms(left_ms: u64) -> u64 {
+    left_ms.saturating_sub(1) % 1000 + 1
+}
+
 fn next_step(view: &PlayerView, roll: &str) -> String {
     let seconds = |ms: u64| ms.div_ceil(1000);
     let has_dice = view.shooter.as_ref() == Some(&view.player);

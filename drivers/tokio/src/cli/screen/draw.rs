@@ -8,16 +8,16 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
+use super::model::countdown::{BAR_WIDTH, Countdown};
 use super::model::position::Position;
 use super::model::{Game, Mode, Screen};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, hints, to_ascii, wrap, write, write_both};
 use super::{felt, help, night, side};
-use crate::cli::output::{grouped, hosting, plain, quantity, seat, words};
+use crate::cli::output::{dice_wait, grouped, hosting, plain, quantity, seat, words};
 
 /// The minimum terminal size: 80×24, less one line for tmux's status bar.
 pub(super) const MIN_SIZE: (u16, u16) = (80, 23);
 const LARGE_DICE_HEIGHT: u16 = 32;
-const BAR_WIDTH: u16 = 20;
 
 pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
     let area = buffer.area;
@@ -102,7 +102,7 @@ fn head(game: &Game, position: Option<&Position>, buffer: &mut Buffer, area: Rec
 
 /// Draws the dice, their result and the countdown, or the stake that is `due`.
 fn news(game: &Game, due: u64, theme: Theme, buffer: &mut Buffer, area: Rect) {
-    let seat = game.seat_now();
+    let seat = seat::aged(&game.seat, game.age_ms);
     let last = seat.last_roll.as_ref();
     let faces = game.thrown.or_else(|| last.map(|roll| roll.dice.faces().into()));
     let (call, style) = match (game.thrown, last) {
@@ -145,17 +145,10 @@ fn news(game: &Game, due: u64, theme: Theme, buffer: &mut Buffer, area: Rect) {
 
 /// Returns a bar showing the time left to bet, or for the shooter to roll.
 fn time_bar(game: &Game, theme: Theme) -> Line<'static> {
-    let (seat, rules) = (game.seat_now(), &game.table.rules);
-    let (left, all) = match (seat.betting_left_ms, seat.house_throws_in_ms) {
-        (Some(left @ 1..), _) => (left, rules.window_ms),
-        (_, Some(left @ 1..)) => (left, rules.shooter_ms),
-        _ => return Line::default(),
-    };
-    let columns = u64::from(BAR_WIDTH);
-    let full = (left.min(all) * columns).div_ceil(all.max(1)) as usize;
+    let Some(full) = Countdown::of(game).map(Countdown::columns) else { return Line::default() };
     Line::from(vec![
-        Span::styled("█".repeat(full), theme.felt()),
-        Span::styled("░".repeat(usize::from(BAR_WIDTH) - full), FAINT),
+        Span::styled("█".repeat(full as usize), theme.felt()),
+        Span::styled("░".repeat((BAR_WIDTH - full) as usize), FAINT),
     ])
 }
 
@@ -190,12 +183,13 @@ fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     let network = match &screen.connection_error {
         Some(connection_error) => Some((seat::capital(connection_error), theme.bad())),
         None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
+        None if game.is_roll_late => Some((dice_wait::LATE.to_owned(), theme.bad())),
         None if alarm.is_some() => alarm.map(|text| (text, theme.bad())),
         None if reminder.is_some() => reminder.map(|text| (text, theme.key())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
         // A notice may need all lines.
         None if screen.notice.text.is_empty() => {
-            game.condition.trust.as_ref().map(|trust| (trust.dice.clone(), FAINT))
+            game.trust.as_ref().map(|trust| (trust.dice.clone(), FAINT))
         }
         None => None,
     };

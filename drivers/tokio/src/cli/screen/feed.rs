@@ -3,22 +3,24 @@
 mod stop;
 
 use std::convert::Infallible;
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use bitcraps_api::{
-    ChatRequest, Code, Effect, EventView, OperationRequest, PlayerView, TableSummary,
+    ChatRequest, Code, ConditionView, Effect, EventView, OperationRequest, PlayerView, TableSummary,
 };
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
+use tokio::sync::Notify;
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
 };
 use tokio::task::JoinSet;
-use tokio::time::{sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::model::{Game, Progress};
-use crate::cli::events::non_table_event;
+use crate::cli::events::{self, BUSY_INTERVAL, QUIET_INTERVAL, is_link_change, non_table_event};
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::game::unseat::skip_shooter;
 use crate::cli::outcome::{OnDoubt, send, wait_until_final};
@@ -27,9 +29,7 @@ use crate::cli::suspended::Suspended;
 
 /// The minimum time between refreshes; blocks can arrive faster than anyone can read.
 const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(150);
-/// The refresh interval while there are no events.
-const IDLE_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-/// The polling interval of the table list, and the delay before reconnecting.
+/// The delay before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The time without a new block after which the network is reported as stalled.
 const STALL_THRESHOLD: Duration = Duration::from_secs(5);
@@ -57,14 +57,15 @@ impl Feed {
     pub(super) fn start(client: Client, table: Option<u32>) -> Self {
         let (sender, update) = channel(1);
         let mut task = JoinSet::new();
+        let links = Arc::new(Notify::new());
         if let Some(table) = table {
-            task.spawn(stop::watch(client.clone(), table, sender.clone()));
+            task.spawn(stop::watch(client.clone(), table, sender.clone(), links.clone()));
         }
         task.spawn(async move {
             loop {
                 let work = async {
                     match table {
-                        Some(table) => follow(&client, table, &sender).await,
+                        Some(table) => follow(&client, table, &sender, &links).await,
                         None => list(&client, &sender).await,
                     }
                 };
@@ -105,71 +106,125 @@ impl Feed {
 }
 
 async fn list(client: &Client, update: &Sender<Update>) -> Result<Infallible, ClientError> {
+    let mut events = client.events().await?;
+    let is_light = client.status().await?.light;
     loop {
         let tables = client.tables().await?;
         // Sending fails only while this task is being aborted.
         let _ = update.send(Update::Tables(tables)).await;
-        sleep(RETRY_INTERVAL).await;
+        let earliest = Instant::now() + BUSY_INTERVAL;
+        // Without blocks, only a failed read shows an outage.
+        let latest = if is_light { earliest } else { Instant::now() + QUIET_INTERVAL };
+        events::wait(&mut events, earliest, latest, &mut |event| events::is_block(&event)).await?;
     }
 }
 
 /// The round and dice of a roll that may not be settled yet.
 type Thrown = Option<(u64, [u8; 2])>;
 
+/// The node's newest block, and since when it has been that.
+#[derive(Clone, Copy)]
+struct Tip {
+    height: u64,
+    since: Instant,
+}
+
+/// Sends the table whenever it may have changed, and notifies `links` of peers that come or go.
 async fn follow(
     client: &Client,
     table: u32,
     update: &Sender<Update>,
+    links: &Notify,
 ) -> Result<Infallible, ClientError> {
     let mut events = client.events().await?;
     // The last known table stays on the screen during an outage, below a notice.
     let client = &client.accepting_stale();
     let mut thrown: Thrown = None;
-    let (mut height, mut since) = (None, Instant::now());
+    let mut last_tip: Option<Tip> = None;
     let mut seat: Option<PlayerView> = None;
     loop {
-        let mut game = read(client, table).await?;
+        let (mut game, condition) = read(client, table).await?;
         game.seat = after_readmission(client, &game.table.owner, seat.as_ref(), game.seat).await?;
         seat = Some(game.seat.clone());
         game.thrown = thrown.filter(|(round, _)| *round == game.seat.round).map(|(_, dice)| dice);
-        if height.replace(game.condition.status.height) != Some(game.condition.status.height) {
-            since = Instant::now();
-        }
-        if let Some(wait) = dice_wait::describe(client, &game.condition).await {
-            game.stall = wait;
-        } else if since.elapsed() > STALL_THRESHOLD {
-            game.stall = absence::waiting_for_whom(client, &game.condition).await;
-        }
-        if let Some(stale) = &game.condition.stale {
-            let cause = if game.stall.is_empty() { stale } else { &game.stall };
-            game.stall = format!("{} {}", words::STALE, seat::capital(cause));
-        }
+        let (height, is_light) = (condition.status.height, condition.status.light);
+        last_tip.take_if(|tip| tip.height != height);
+        let tip = *last_tip.get_or_insert_with(|| Tip { height, since: Instant::now() });
+        game.stall = stall(client, &condition, tip).await;
+        let shown = Shown::of(&game, tip);
         let _ = update.send(Update::Table(Box::new(game))).await;
-        let quiet = tokio::time::Instant::now() + MIN_REFRESH_INTERVAL;
-        let happened = async {
-            while !needs_refresh(table, next(&mut events).await?, &mut thrown) {}
-            Ok::<(), ClientError>(())
+        let mut matters = |event| {
+            if is_link_change(&event) {
+                links.notify_one();
+                return true;
+            }
+            needs_refresh(table, is_light, event, &mut thrown)
         };
-        if let Ok(happened) = timeout(IDLE_REFRESH_INTERVAL, happened).await {
-            happened?;
-        }
-        // Coalesce further events into the next refresh.
+        shown.wait_until_outdated(client, condition, &mut events, &mut matters).await?;
+    }
+}
+
+/// The parts of a table's display that can become outdated without an event.
+struct Shown {
+    tip: Tip,
+    stall: String,
+    /// The end of the countdown, after which the player has other choices.
+    countdown_end: Option<Instant>,
+}
+
+impl Shown {
+    fn of(game: &Game, tip: Tip) -> Self {
+        let left = seat::countdown_ms(&game.seat, 0).map(Duration::from_millis);
+        let countdown_end = left.map(|left| Instant::now() + left.max(MIN_REFRESH_INTERVAL));
+        Self { tip, stall: game.stall.clone(), countdown_end }
+    }
+
+    /// Waits until the table must be read again. Meanwhile it asks only for the node's condition.
+    async fn wait_until_outdated(
+        &self,
+        client: &Client,
+        mut condition: ConditionView,
+        events: &mut Events,
+        matters: &mut (dyn FnMut(EventView) -> bool + Send),
+    ) -> Result<(), ClientError> {
+        let earliest = Instant::now() + MIN_REFRESH_INTERVAL;
+        // A light node learns of a block in time only through a read.
+        let is_light = condition.status.light;
         loop {
-            tokio::select! {
-                event = next(&mut events) => drop(needs_refresh(table, event?, &mut thrown)),
-                () = sleep_until(quiet) => break,
+            let is_busy =
+                is_light || !self.stall.is_empty() || !condition.status.waiting_for.is_empty();
+            let check_at = Instant::now() + if is_busy { BUSY_INTERVAL } else { QUIET_INTERVAL };
+            let countdown_end = self.countdown_end.filter(|end| *end <= check_at);
+            let latest = countdown_end.unwrap_or(check_at);
+            let has_event = events::wait(events, earliest, latest, matters).await?;
+            if has_event || is_light || countdown_end.is_some() {
+                return Ok(());
+            }
+            condition = client.condition().await?;
+            if condition.status.height != self.tip.height
+                || stall(client, &condition, self.tip).await != self.stall
+            {
+                return Ok(());
             }
         }
     }
 }
 
-async fn next(events: &mut Events) -> Result<EventView, ClientError> {
-    let stopped = || ClientError::Broken("the node was shut down".into());
-    events.next().await?.ok_or_else(stopped)
+/// Describes why the network has stalled or the dice wait; empty otherwise.
+async fn stall(client: &Client, condition: &ConditionView, tip: Tip) -> String {
+    let wait = match dice_wait::describe(client, condition).await {
+        Some(wait) => wait,
+        None if tip.since.elapsed() >= STALL_THRESHOLD => {
+            absence::waiting_for_whom(client, condition).await
+        }
+        None => String::new(),
+    };
+    let Some(stale) = &condition.stale else { return wait };
+    format!("{} {}", words::STALE, seat::capital(if wait.is_empty() { stale } else { &wait }))
 }
 
 /// Returns whether an event may have changed the table's display.
-fn needs_refresh(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
+fn needs_refresh(at: u32, is_light: bool, event: EventView, thrown: &mut Thrown) -> bool {
     match event {
         EventView::Rolled { table, round, dice, .. } if table == at => {
             *thrown = Some((round, dice));
@@ -177,19 +232,33 @@ fn needs_refresh(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
         }
         EventView::Settled { table, .. } => table == at,
         EventView::Said { table, .. } => table == Some(at),
-        // A light node reports no transaction counts; the periodic refresh covers it.
-        EventView::Finalized { transactions, .. } => transactions > 0,
+        // Even an empty block can change a table. On a light node, each read would cause the next.
+        EventView::Finalized { .. } => !is_light,
         EventView::Missed { .. } | EventView::Halted { .. } => true,
         EventView::Rolled { .. } | non_table_event!() => false,
     }
 }
 
-pub(super) async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
+pub(super) async fn read(
+    client: &Client,
+    table: u32,
+) -> Result<(Game, ConditionView), ClientError> {
     let (view, seat, condition) =
         tokio::try_join!(client.table(table), client.seat(table, None), client.condition())?;
     // A chat error must not hide the table.
     let chat = client.chat_lines(Some(table), None).await.map_or_else(|_| vec![], |it| it.lines);
-    Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
+    let game = Game {
+        table: view,
+        seat,
+        trust: condition.trust.clone(),
+        has_hidden_waits: condition.status.light && condition.status.validators > 1,
+        chat,
+        thrown: None,
+        stall: String::new(),
+        is_roll_late: false,
+        age_ms: 0,
+    };
+    Ok((game, condition))
 }
 
 /// Submits an automatic step in the background. Its failure is not reported: the table has usually

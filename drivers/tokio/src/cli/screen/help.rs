@@ -74,7 +74,7 @@ pub(super) fn draw(page: usize, screen: &Screen, theme: Theme, buffer: &mut Buff
             for paragraph in GAME {
                 row += 1 + wrap(buffer, text, row, paragraph, Style::new(), 5);
             }
-            if let Some(trust) = game.and_then(|game| game.condition.trust.as_ref()) {
+            if let Some(trust) = game.and_then(|game| game.trust.as_ref()) {
                 wrap(buffer, text, row - 1, &trust.dice, Style::new(), 2);
             }
         }

@@ -1,8 +1,10 @@
 //! `play`: the full-screen terminal UI, and its line mode.
 //!
-//! [`model`] holds the state and handles keys, [`draw`] renders it, [`feed`] talks to the node, and
-//! [`terminal`] manages the terminal. This file runs the event loop.
+//! [`model`] holds the state and handles keys, [`draw`] renders it, [`canvas`] decides whether
+//! that is needed, [`feed`] talks to the node, and [`terminal`] manages the terminal. This file runs
+//! the event loop.
 
+mod canvas;
 mod draw;
 mod feed;
 mod felt;
@@ -25,7 +27,7 @@ use bitcraps_protocol::night::REMATCH;
 use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::sleep_until;
 
 use self::feed::{Action, Feed, Payload, Submitter, Update};
 use self::model::night::Night;
@@ -38,7 +40,8 @@ use super::output::{Output, aside, dice_wait, words};
 use super::session::Session;
 use super::sys::{Signals, has_unicode};
 
-const TICK: Duration = Duration::from_millis(250);
+/// The interval at which a tournament's delays are checked.
+const TOURNAMENT_TICK: Duration = Duration::from_millis(250);
 const INITIAL_CHIP: u64 = 10;
 
 pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Result<()> {
@@ -108,18 +111,15 @@ impl App {
     async fn run(mut self) -> anyhow::Result<Option<String>> {
         let mut keys = EventStream::new();
         let mut signals = Signals::with_hangup()?;
-        let mut tick = interval(TICK);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            if let Some(game) = &mut self.screen.game {
-                let age = self.read_at.elapsed().as_millis();
-                game.age_ms = u64::try_from(age).unwrap_or(u64::MAX);
-            }
+            self.screen.advance(self.read_at.elapsed());
+            self.explain_late_roll();
             if let Some(step) = self.screen.autoplay(Instant::now()) {
                 feed::submit_quietly(&self.session.client, step);
             }
             self.screen.observe_stake(Instant::now());
             self.tty.draw(&self.screen)?;
+            let deadline = self.deadline();
             let request = tokio::select! {
                 event = keys.next() => match event {
                     Some(Ok(Event::Key(key))) if key.kind != KeyEventKind::Release => {
@@ -154,7 +154,9 @@ impl App {
                     self.screen.progress(done.id, &done.label, done.progress);
                     None
                 }
-                _ = tick.tick() => None,
+                () = sleep_until(deadline.unwrap_or(self.read_at).into()), if deadline.is_some() => {
+                    None
+                }
                 () = signals.recv() => return Err(Interrupted.into()),
             };
             if let Some(request) = request
@@ -165,12 +167,18 @@ impl App {
         }
     }
 
+    /// Returns the next moment at which time alone changes something.
+    fn deadline(&self) -> Option<Instant> {
+        let frame = self.screen.next_frame().map(|age| self.read_at + age);
+        let tick = self.screen.is_in_tournament().then(|| Instant::now() + TOURNAMENT_TICK);
+        frame.into_iter().chain(tick).min()
+    }
+
     fn apply(&mut self, update: Update) -> Result<(), Stopped> {
         match update {
             Update::Table(game) => {
                 self.read_at = Instant::now();
                 self.screen.show(*game);
-                self.explain_late_roll();
             }
             Update::Tables(tables) => self.screen.list(tables),
             Update::Closed => {
@@ -189,9 +197,12 @@ impl App {
         Ok(())
     }
 
-    /// Says that a roll is late, on a light node, which cannot know the cause.
+    /// Says that a roll is late, on a light node, which cannot know the cause. Its feed has an
+    /// update every second.
     fn explain_late_roll(&mut self) {
-        let Some(Game { seat, condition, stall, .. }) = &mut self.screen.game else { return };
+        let Some(Game { seat, has_hidden_waits, is_roll_late, .. }) = &mut self.screen.game else {
+            return;
+        };
         let is_thrown = self.screen.pending.iter().any(PendingRequest::is_roll)
             && seat.betting_left_ms.is_none_or(|ms| ms == 0);
         let is_held = seat.rolling || seat.hosting.as_ref().is_some_and(|it| it.paused);
@@ -199,10 +210,7 @@ impl App {
         let known = self.due.filter(|(round, _)| *round == seat.round);
         self.due = is_due.then(|| known.unwrap_or_else(|| (seat.round, Instant::now())));
         let is_late = self.due.is_some_and(|(_, since)| since.elapsed() >= dice_wait::LATE_AFTER);
-        if is_late && stall.is_empty() && condition.status.light && condition.status.validators > 1
-        {
-            dice_wait::LATE.clone_into(stall);
-        }
+        *is_roll_late = is_late && *has_hidden_waits;
     }
 
     /// Executes a request, and returns whether to quit.

@@ -1,14 +1,13 @@
 //! The screen's state and actions. Does no I/O.
 
 pub(super) mod autoplay;
+pub(super) mod countdown;
 mod input;
 pub(super) mod night;
 pub(super) mod position;
 mod stake;
 
-use bitcraps_api::{
-    ConditionView, LineView, OperationRequest, PlayerView, TableSummary, TableView,
-};
+use bitcraps_api::{LineView, OperationRequest, PlayerView, TableSummary, TableView, TrustView};
 use bitcraps_host::api::NightRequest;
 use bitcraps_protocol::craps::{Bet, BetChoice};
 
@@ -18,7 +17,8 @@ use crate::cli::outcome::ASKING;
 use crate::cli::output::names::bet_name;
 use crate::cli::output::{grouped, hosting, seat};
 
-#[derive(Clone, Debug)]
+/// All that is drawn. It is drawn again after any change, so it has no clock that always runs.
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Screen {
     pub(super) tables: Vec<TableSummary>,
     pub(super) game: Option<Game>,
@@ -37,17 +37,21 @@ pub(super) struct Screen {
 }
 
 /// The latest state fetched from the node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Game {
     pub(super) table: TableView,
     pub(super) seat: PlayerView,
-    pub(super) condition: ConditionView,
+    pub(super) trust: Option<TrustView>,
+    /// Whether the dice can wait for a validator without the node's knowledge.
+    pub(super) has_hidden_waits: bool,
     pub(super) chat: Vec<LineView>,
     /// Dice that have been rolled but not settled yet.
     pub(super) thrown: Option<[u8; 2]>,
     /// The reason the network has stalled or the dice wait; empty otherwise.
     pub(super) stall: String,
-    /// The time since `seat` was fetched.
+    /// Whether a roll is overdue on such a node.
+    pub(super) is_roll_late: bool,
+    /// The time from fetching `seat` to the countdown's latest frame.
     pub(super) age_ms: u64,
 }
 
@@ -480,17 +484,6 @@ impl Screen {
 impl Step {
     pub(super) const fn is_stake(&self) -> bool {
         matches!(self.operation, OperationRequest::Bet { .. })
-    }
-}
-
-impl Game {
-    /// Returns the seat with its countdowns advanced to now.
-    pub(super) fn seat_now(&self) -> PlayerView {
-        let mut seat = self.seat.clone();
-        for left in [&mut seat.betting_left_ms, &mut seat.house_throws_in_ms] {
-            *left = left.map(|left| left.saturating_sub(self.age_ms));
-        }
-        seat
     }
 }
 

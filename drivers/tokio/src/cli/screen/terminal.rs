@@ -10,10 +10,9 @@ use crossterm::execute;
 use crossterm::terminal::{
     EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
 
-use super::draw::draw;
+use super::canvas::Canvas;
 use super::model::Screen;
 use super::theme::Theme;
 use crate::cli::sys;
@@ -22,8 +21,7 @@ const PANICKED: i32 = 101;
 
 /// A guard that owns the terminal and restores it when dropped.
 pub(super) struct Tty {
-    terminal: Terminal<CrosstermBackend<io::Stdout>>,
-    theme: Theme,
+    canvas: Canvas<CrosstermBackend<io::Stdout>>,
 }
 
 impl Tty {
@@ -38,18 +36,18 @@ impl Tty {
                 process::exit(PANICKED);
             }));
         });
-        let tty = Self { terminal: Terminal::new(CrosstermBackend::new(stdout()))?, theme };
+        let tty = Self { canvas: Canvas::new(CrosstermBackend::new(stdout()), theme)? };
         enter()?;
         Ok(tty)
     }
 
     pub(super) fn draw(&mut self, screen: &Screen) -> io::Result<()> {
-        self.terminal.draw(|frame| draw(screen, self.theme, frame.buffer_mut())).map(drop)
+        self.canvas.draw(screen)
     }
 
     /// Makes the next draw repaint everything, not only the changes.
     pub(super) fn redraw(&mut self) -> io::Result<()> {
-        self.terminal.clear()
+        self.canvas.clear()
     }
 
     /// Suspends the process, as Ctrl-Z does, until the shell resumes it.

@@ -3,6 +3,7 @@
 //! `tests/screens/` has each snapshot as plain text and in colour (`cat NAME.ansi`). To update
 //! them: `BITCRAPS_DRAW=1 cargo test -p bitcraps-tokio --bin bitcraps screen::`.
 
+mod canvas;
 mod night;
 mod tournament;
 
@@ -10,7 +11,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use bitcraps_api::seat::Sight;
-use bitcraps_api::{ConditionView, LineView, OperationRequest, TableSummary, TableView};
+use bitcraps_api::{LineView, OperationRequest, TableSummary, TableView};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::craps::{
@@ -25,7 +26,6 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
-use serde_json::json;
 
 use super::draw::draw;
 use super::model::{Game, Mode, Request, Screen};
@@ -124,28 +124,18 @@ impl Fixture {
         Game {
             table: view,
             seat: sight.view(result),
-            condition: condition(),
+            trust: None,
+            has_hidden_waits: false,
             chat: vec![
                 said(BERT, "come on, seven out is not an option tonight"),
                 said(ANNA, "yo!"),
             ],
             thrown: None,
             stall: String::new(),
+            is_roll_late: false,
             age_ms: 0,
         }
     }
-}
-
-fn condition() -> ConditionView {
-    let dice = json!({"version": 0, "members": 4, "usable_shares": 4, "state": ""});
-    let view = json!({
-        "address": "", "peer": "", "network": "", "name": "", "validator": 0, "validators": 4,
-        "quorum": 3, "tolerated_faults": 1, "epoch": 0, "view": 812, "height": 790,
-        "block": "", "state_root": "", "time_ms": 0, "peers": [], "waiting_transactions": 1,
-        "insecure_dealer": false, "dice_threshold": 2, "dice": dice, "waiting_for": "",
-        "abstains": null, "halted": null, "voted": [0, 1, 3],
-    });
-    serde_json::from_value(view).unwrap()
 }
 
 fn screen(fixture: &Fixture) -> Screen {

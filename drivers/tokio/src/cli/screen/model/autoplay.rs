@@ -19,7 +19,7 @@ const SHOOTER_DELAY: Duration = Duration::from_secs(12);
 /// The interval for repeating a step that has had no effect.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::cli::screen) struct Autoplay {
     /// The last situation, and since when it has held.
     situation: Option<(Situation, Instant)>,

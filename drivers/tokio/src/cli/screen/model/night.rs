@@ -21,7 +21,7 @@ use crate::cli::output::{hosting, quantity};
 pub(in crate::cli::screen) const NO_GAME: &str =
     "no game is hosted at this table, so it has no standings or re-buys";
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::cli::screen) struct Night {
     pub(in crate::cli::screen) game: Option<GameView>,
     pub(in crate::cli::screen) autoplay: Autoplay,
@@ -42,7 +42,7 @@ pub(in crate::cli::screen) struct Night {
     granted: Vec<Granted>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 struct Granted {
     request: u64,
     player: String,
@@ -178,6 +178,11 @@ impl Screen {
         self.night.autoplay.come_outs.observe(&position, now);
         let is_offered = self.next_step().is_some_and(|step| step.is_stake());
         self.night.guard.observe(&position, is_offered, self.pending.is_empty(), now);
+    }
+
+    /// Returns whether time alone can change the stake, or make a step due.
+    pub(in crate::cli::screen) fn is_in_tournament(&self) -> bool {
+        self.game.is_some() && self.night.game.as_ref().and_then(GameView::tournament).is_some()
     }
 
     /// Returns the step that is due by itself in a tournament.

@@ -11,7 +11,7 @@ const UPDATE_TIMEOUT: Duration = Duration::from_millis(3500);
 const REACTION_TIME: Duration = Duration::from_millis(700);
 
 /// Counts the come-outs that the table decides, because the host's scores arrive later.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::cli::screen) struct ComeOuts {
     /// The table's round, and the number of come-outs that were decided before it.
     counted: Option<(u64, u32)>,
@@ -41,7 +41,7 @@ impl ComeOuts {
 }
 
 /// The moments in which the screen's keys must not bet the stake.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::cli::screen) struct KeyGuard {
     /// The table's round in which the space bar bets the stake, and since when.
     offered: Option<(u64, Instant)>,

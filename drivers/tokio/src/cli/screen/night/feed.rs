@@ -1,4 +1,4 @@
-//! Polls the game that is hosted at a table. It is separate from the table's feed, so that a slow
+//! Follows the game that is hosted at a table. It is separate from the table's feed, so that a slow
 //! or failed request does not delay the table.
 
 use std::time::Duration;
@@ -7,14 +7,19 @@ use bitcraps_api::{Code, GameView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
+use crate::cli::events;
 use crate::cli::game::tournament;
 
+/// No event reports a change of the night's plan or scores.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The additional interval per member on a light node, which needs two proofs for each.
 const LIGHT_INTERVAL_PER_MEMBER: Duration = Duration::from_millis(500);
+/// The longest wait for a block while the table has no game.
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
+#[derive(Clone, PartialEq)]
 pub(in crate::cli::screen) struct Update {
     /// The key of this node's account.
     pub(in crate::cli::screen) own: String,
@@ -53,10 +58,12 @@ impl Feed {
     }
 }
 
-/// Sends updates until the receiver is dropped. Fails only before the first one.
+/// Sends each change until the receiver is dropped. Fails only before the table has had a game.
 async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result<(), ClientError> {
     let (status, owner) = (client.status().await?, client.table(table).await?.owner);
-    let mut was_here = false;
+    // A light node learns of a block in time only through a read.
+    let mut events = if status.light { None } else { Some(client.events().await?) };
+    let (mut was_here, mut last) = (false, None);
     loop {
         let mut game = match client.game(&owner).await {
             Ok(game) => Some(game),
@@ -74,10 +81,23 @@ async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result
             Some(game) => tournament::outcome(game),
             None => None,
         };
-        if updates.send(Update { own: status.peer.clone(), game, rematch, outcome }).await.is_err()
-        {
-            return Ok(());
+        let update = Update { own: status.peer.clone(), game, rematch, outcome };
+        if last.as_ref() != Some(&update) {
+            last = Some(update.clone());
+            if updates.send(update).await.is_err() {
+                return Ok(());
+            }
         }
-        sleep(POLL_INTERVAL + LIGHT_INTERVAL_PER_MEMBER * members).await;
+        let interval = POLL_INTERVAL + LIGHT_INTERVAL_PER_MEMBER * members;
+        events.take_if(|_| was_here);
+        match &mut events {
+            // Only a block can bring a game to the table.
+            Some(events) => {
+                let (earliest, latest) = (Instant::now() + interval, Instant::now() + MAX_WAIT);
+                events::wait(events, earliest, latest, &mut |event| events::is_block(&event))
+                    .await?;
+            }
+            None => sleep(interval).await,
+        }
     }
 }

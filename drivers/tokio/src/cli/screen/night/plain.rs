@@ -29,6 +29,8 @@ use crate::cli::screen::model::position::Position;
 use crate::cli::screen::{feed as table_feed, model};
 use crate::cli::session::Session;
 
+/// The interval at which a tournament's automatic steps are checked.
+const STEP_INTERVAL: Duration = Duration::from_secs(1);
 const SCORES_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The longest wait for this node's check of a tournament that has closed.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,7 +45,7 @@ pub(in crate::cli::screen) async fn follow(
     let client = &session.client;
     let mut games = Feed::start(client.clone(), Some(table));
     let mut tables: Option<table_feed::Feed> = None;
-    let mut night = None;
+    let (mut night, mut view) = (None, None);
     let mut printed = Vec::new();
     loop {
         tokio::select! {
@@ -56,24 +58,31 @@ pub(in crate::cli::screen) async fn follow(
                 }
                 night = game;
             }
-            Some(update) = async { tables.as_mut()?.next().await } => {
-                let (table_feed::Update::Table(view), Some(game)) = (update, &night) else {
-                    continue;
-                };
-                if Position::of(game, &view).is_some_and(|it| awaits_scores(autoplay, &it)) {
-                    continue;
-                }
-                let lines = position(game, &view);
-                print_new(session, &printed, &lines)?;
-                printed = lines;
-                if let Some(step) = autoplay.borrow_mut().poll(game, &view, Instant::now()) {
-                    if matches!(step, OperationRequest::Sit { .. }) {
-                        session.output.words("Taking your seat again. To leave, type: stand")?;
-                    }
-                    table_feed::submit_quietly(client, step);
-                }
-            }
+            Some(update) = async { tables.as_mut()?.next().await } => match update {
+                table_feed::Update::Table(game) => view = Some(game),
+                table_feed::Update::HostStopped(_) | table_feed::Update::Tables(_) => {}
+                table_feed::Update::Closed
+                | table_feed::Update::Restored
+                | table_feed::Update::Error(_) => view = None,
+            },
+            () = sleep(STEP_INTERVAL), if view.is_some() => {}
             else => return Ok(()),
+        }
+        let (Some(view), Some(game)) = (&view, &night) else { continue };
+        // The table's update for a newer round is on its way.
+        if game.round > Some(view.seat.round)
+            || Position::of(game, view).is_some_and(|it| awaits_scores(autoplay, &it))
+        {
+            continue;
+        }
+        let lines = position(game, view);
+        print_new(session, &printed, &lines)?;
+        printed = lines;
+        if let Some(step) = autoplay.borrow_mut().poll(game, view, Instant::now()) {
+            if matches!(step, OperationRequest::Sit { .. }) {
+                session.output.words("Taking your seat again. To leave, type: stand")?;
+            }
+            table_feed::submit_quietly(client, step);
         }
     }
 }
@@ -156,7 +165,7 @@ pub(in crate::cli::screen) async fn stake(
 }
 
 async fn read_position(session: &Session, table: u32) -> anyhow::Result<(model::Game, Position)> {
-    let view = table_feed::read(&session.client, table).await?;
+    let (view, _) = table_feed::read(&session.client, table).await?;
     let game = session.client.game(&view.table.owner).await?;
     let position = Position::of(&game, &view).filter(|_| game.table == table);
     let position = position.context(match game.plan {

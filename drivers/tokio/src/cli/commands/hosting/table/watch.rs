@@ -2,14 +2,14 @@
 
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_api::{CauseCode, Code, EventView, LineView, PlayerView, RequestError, TableView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::json;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, sleep_until};
 
-use crate::cli::events::non_table_event;
+use crate::cli::events::{BUSY_INTERVAL, QUIET_INTERVAL, is_link_change, non_table_event};
 use crate::cli::exit::Stopped;
 use crate::cli::game::tournament::after_readmission;
 use crate::cli::output::{chat, grouped, hosting, names, plain, seat, words};
@@ -17,7 +17,6 @@ use crate::cli::session::Session;
 use crate::cli::which_table::{find, unless_closed};
 
 const CHAT_LINES: usize = 4;
-const TICK: Duration = Duration::from_millis(250);
 
 struct Watch<'s> {
     session: &'s Session,
@@ -26,7 +25,11 @@ struct Watch<'s> {
     seat: PlayerView,
     /// When `view` was fetched.
     at: Instant,
+    /// The age of `view` at the last draw.
+    drawn_age_ms: u64,
     waiting_for: String,
+    /// When to ask for `waiting_for` again.
+    check_at: Instant,
     chat: VecDeque<String>,
     /// The last output, to skip identical updates.
     shown: String,
@@ -40,15 +43,14 @@ struct Watch<'s> {
 pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
     let mut events = session.client.events().await?;
     let mut watch = Watch::start(session, table).await?;
-    let mut tick = interval(TICK);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let event = tokio::select! {
             event = events.next() => event?,
-            _ = tick.tick(), if session.output.is_screen() => {
+            () = sleep_until(watch.deadline()), if session.output.is_screen() => {
                 // A wait or an outage can begin and end without a change of the table.
-                if let Ok(notice) = notice(&session.client).await {
-                    watch.waiting_for = notice;
+                if Instant::now() >= watch.check_at {
+                    let notice = notice(&session.client).await;
+                    watch.set_notice(notice.unwrap_or_else(|_| watch.waiting_for.clone()));
                 }
                 watch.draw()?;
                 continue;
@@ -59,6 +61,9 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         };
         if let EventView::Halted { reason } = event {
             return Err(Stopped::halted(reason).because(events.last_cause().cloned()).into());
+        }
+        if is_link_change(&event) {
+            watch.check_at = Instant::now();
         }
         watch.handle(event).await?;
     }
@@ -78,19 +83,21 @@ impl<'s> Watch<'s> {
         let client = &session.client;
         let (view, seat) = (client.table(id).await?, client.seat(id, None).await?);
         let seat = after_readmission(client, &view.owner, None, seat).await?;
-        let waiting_for = notice(client).await?;
         let mut watch = Self {
             session,
             id,
             view,
             seat,
             at: Instant::now(),
-            waiting_for,
+            drawn_age_ms: 0,
+            waiting_for: String::new(),
+            check_at: Instant::now(),
             chat: VecDeque::new(),
             shown: String::new(),
             news: String::new(),
             thrown: None,
         };
+        watch.set_notice(notice(client).await?);
         if session.output.is_screen() {
             let lines =
                 client.chat_lines(Some(id), None).await.map_or_else(|_| vec![], |it| it.lines);
@@ -102,6 +109,20 @@ impl<'s> Watch<'s> {
             session.output.words(&seat::screen(&watch.view, &watch.seat, "", 0))?;
         }
         Ok(watch)
+    }
+
+    fn set_notice(&mut self, notice: String) {
+        let interval = if notice.is_empty() { QUIET_INTERVAL } else { BUSY_INTERVAL };
+        (self.waiting_for, self.check_at) = (notice, Instant::now() + interval);
+    }
+
+    /// Returns the time of the next check, or of the countdown's next second.
+    fn deadline(&self) -> Instant {
+        let Some(left_ms) = seat::countdown_ms(&self.seat, self.drawn_age_ms) else {
+            return self.check_at;
+        };
+        let age_ms = self.drawn_age_ms + seat::next_second_ms(left_ms);
+        self.check_at.min(self.at + Duration::from_millis(age_ms))
     }
 
     async fn handle(&mut self, event: EventView) -> anyhow::Result<()> {
@@ -170,7 +191,7 @@ impl<'s> Watch<'s> {
             if !changes.is_empty() || is_here(&self.seat) && !is_here(&seat_before) {
                 self.news = changes.join(" ");
             }
-            self.waiting_for = notice(client).await?;
+            self.set_notice(notice(client).await?);
             return self.draw();
         }
         if output.json {
@@ -231,11 +252,8 @@ impl<'s> Watch<'s> {
 
     /// Redraws the screen if its content has changed.
     fn draw(&mut self) -> anyhow::Result<()> {
-        let since = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let mut seat = self.seat.clone();
-        for left in [&mut seat.betting_left_ms, &mut seat.house_throws_in_ms] {
-            *left = left.map(|left| left.saturating_sub(since));
-        }
+        self.drawn_age_ms = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let seat = seat::aged(&self.seat, self.drawn_age_ms);
         let news =
             if self.news.is_empty() { vec![] } else { seat::paragraph("note", &self.news, 2) };
         let reserved = self.chat.len() + news.len();
