@@ -232,6 +232,7 @@ impl<'a> Group<'a> {
         config.strategies.clear();
         config.rules = config.rules.min(Some(rules::REDRAW));
         config.scheduler = Scheduler::Sequential;
+        config.pauses_for_key = false;
         Some(config)
     }
 

@@ -126,6 +126,8 @@ struct Fields {
     strategies: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     awaits_strategies: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pauses_for_key: bool,
     #[serde(default)]
     scheme: Option<adversary::Scheme>,
     #[serde(default)]

@@ -80,6 +80,9 @@ pub struct RunConfig {
     pub strategies: Vec<String>,
     /// Whether the fault phase goes on, within a bound, until each of those strategies has acted.
     pub awaits_strategies: bool,
+    /// Whether players who play for rolls pause after the timed faults while the dice wait for a key.
+    /// Those of more than 64 full nodes always do.
+    pub pauses_for_key: bool,
     /// The scheme by which an omniscient adversary delays frames until `stabilises_ms`.
     pub scheme: Option<adversary::Scheme>,
     /// If the hostile validators are twins: the peers that each twin reaches, from view 1 on.
@@ -310,6 +313,7 @@ impl Default for RunConfig {
             byzantine: 0,
             strategies: Vec::new(),
             awaits_strategies: false,
+            pauses_for_key: false,
             scheme: None,
             twins: None,
             stand_in: false,

@@ -10,6 +10,7 @@ mod edges;
 pub(crate) mod games;
 mod hosting;
 mod house;
+mod key_pause;
 mod load;
 mod newcomers;
 pub mod owners;
@@ -36,6 +37,7 @@ use crowd::Crowd;
 pub use crowd::MAX_CROWD;
 use hosting::Absences;
 pub(crate) use house::quick as quick_rules;
+use key_pause::KeyPause;
 use load::Load;
 pub(crate) use newcomers::NEWCOMER_CHIPS;
 use newcomers::Newcomers;
@@ -73,6 +75,7 @@ pub struct Player {
     crowd: Crowd,
     load: Load,
     absences: Absences,
+    key_pause: KeyPause,
     /// Set if the genesis could not fund the players.
     newcomers: Option<Newcomers>,
     /// The strategies for which play goes on after the rolls are made.
@@ -121,13 +124,8 @@ impl Player {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
             regulars.nodes().iter().for_each(|node| newcomers.fund(world, *node));
         }
-        // Generating a key takes hundreds of blocks if a dealer is silent. Once the faults are over,
-        // a large network's players wait for it, as people would.
-        let is_calm = world.now.as_micros() >= world.run_config.faulty_ms * 1_000;
-        let is_costly = is_large || self.newcomers.is_some();
         let only_awaits_dice = !self.awaited.is_empty() && !world.run_config.awaits_strategies;
-        if (is_costly && awaits_rolls && is_calm || only_awaits_dice) && world.dice_wait().is_some()
-        {
+        if self.key_pause.applies(world) || only_awaits_dice && world.awaited_key().is_some() {
             return DICE_POLL_US;
         }
         let node = rng.below(world.run_config.member_count() as u64) as usize;

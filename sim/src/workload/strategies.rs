@@ -37,7 +37,7 @@ pub(super) fn complete(world: &mut World) -> Result<(), Violation> {
     let last_view = world.checks.tally.view + views;
     let deadline = world.now + TIMEOUT;
     while world.checks.tally.view < last_view && world.now < deadline {
-        let has_key = world.dice_wait().is_none();
+        let has_key = world.awaited_key().is_none();
         let awaited = &mut world.player.awaited;
         awaited.retain(|it| !(world.followed.contains_key(it.name) || it.makes_keys() && has_key));
         if awaited.is_empty() {

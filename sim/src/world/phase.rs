@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use bitcraps_protocol::beacon::generation::Stage;
+use bitcraps_protocol::beacon::generation::{Generation, Stage};
 use bitcraps_protocol::time::Time;
 use serde::Serialize;
 
@@ -128,20 +128,25 @@ impl World {
         index..self.timed.len()
     }
 
-    /// Returns why nobody can roll, if the dice key is being generated or lacks attestations.
-    pub(crate) fn dice_wait(&self) -> Option<String> {
+    /// Returns the dice key for which all rolls wait: it is being generated, or lacks attestations.
+    pub(crate) fn awaited_key(&self) -> Option<&Generation> {
         let sound = (0..self.run_config.full_node_count()).filter(|node| self.is_sound(*node));
-        let front = sound.filter_map(|node| self.node(node)).max_by_key(|it| it.header().height);
-        let key = front.map(|node| node.state())?.generation()?;
+        let front = sound.filter_map(|node| self.node(node)).max_by_key(|it| it.header().height)?;
+        let key = front.state().generation()?;
+        (key.is_running() || key.is_active() && front.awaits_attestations()).then_some(key)
+    }
+
+    /// Describes the wait for that key.
+    fn dice_wait(&self) -> Option<String> {
+        let key = self.awaited_key()?;
         let members = key.members.len();
         let attestations = || format!("{}/{members} attestations", key.attested.len());
         let (received, until) = match key.stage {
             Stage::Dealing { until } => (format!("{}/{members} deals", key.deals.len()), until),
             Stage::Attesting { until } => (attestations(), until),
-            Stage::Active if front.is_some_and(|node| node.awaits_attestations()) => {
+            Stage::Active | Stage::Exhausted => {
                 return Some(format!("new dice key: {}, rolls wait for the rest", attestations()));
             }
-            Stage::Active | Stage::Exhausted => return None,
         };
         Some(match key.stage.ends_at() {
             Some(_) => format!("dice key: {received}, waits 5 s for the rest"),

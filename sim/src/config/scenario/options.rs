@@ -10,6 +10,7 @@ use bitcraps_protocol::beacon::generation::MEMBERS;
 use clap::{Args, ValueEnum};
 
 use super::Timeline;
+use super::plain::CASUAL_NODES;
 use super::units::{self, Amount, number};
 use crate::adversary::{self, How};
 use crate::config::regions::{Placement, RegionMatrix, Regions};
@@ -236,6 +237,7 @@ impl NetworkOptions {
         self.set_latency(&mut config)?;
         self.set_faults(&mut config)?;
         self.set_scheduler(&mut config);
+        self.set_key_pause(&mut config);
         super::mistakes::check_flaws(&config)?;
         config.check()?;
         self.check_effects(&config)?;
@@ -340,6 +342,14 @@ impl NetworkOptions {
             config.scheduler = Scheduler::Windows;
         }
         set(&mut config.scheduler, self.scheduler);
+    }
+
+    /// Lets players pause wherever the seed decides whether the dice key is late, or a late one is
+    /// costly. Drawn runs shorten that wait instead, and JSON says for itself whether players pause.
+    fn set_key_pause(&self, config: &mut RunConfig) {
+        if !self.draw && self.base.is_none() && config.awaits_rolls() {
+            config.pauses_for_key = config.byzantine > 0 || config.node_count() > CASUAL_NODES;
+        }
     }
 
     fn set_validators(&self, config: &mut RunConfig) -> anyhow::Result<()> {
@@ -781,6 +791,22 @@ pub(crate) mod tests {
         let lasts = |nodes| config(&format!("--nodes {nodes}")).faulty_ms;
         assert_eq!([100, 200, 300].map(lasts), [5_000, 1_250, 1_000]);
         assert_eq!(config("--nodes 300 --until 7s").faulty_ms, 7_000);
+    }
+
+    #[test]
+    fn players_pause_for_the_key_unless_the_run_is_stored_drawn_or_small_and_honest() {
+        for (line, pauses) in [
+            ("--nodes 17 --rolls 1", true),
+            ("--byzantine 1 --rolls 1", true),
+            ("--nodes 16 --rolls 1", false),
+            ("--nodes 17", false),
+            ("--draw --byzantine 1 --rolls 1", false),
+        ] {
+            assert_eq!(config(line).pauses_for_key, pauses, "{line}");
+        }
+        let stored = PartialConfig::from_json(r#"{"nodes": 17, "workload": {"rolls": 1}}"#);
+        let options = NetworkOptions { base: Some(stored.unwrap()), ..NetworkOptions::default() };
+        assert!(!options.config(1).unwrap().pauses_for_key);
     }
 
     #[test]

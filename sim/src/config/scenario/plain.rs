@@ -7,7 +7,7 @@ use crate::config::{Faults, MILLION};
 use crate::topology::Topology;
 
 /// Largest network in which casual players reliably reach a roll within the default fault phase.
-const CASUAL_NODES: usize = 16;
+pub(super) const CASUAL_NODES: usize = 16;
 
 /// Largest network in which a view is cheap enough to play at a few tables only.
 const SMALL_NODES: usize = 64;
