@@ -78,6 +78,18 @@ impl fmt::Display for BlockTime {
     }
 }
 
+/// The earliest of some deadlines. Every event needs several, and this is faster than an iterator.
+#[inline]
+pub(crate) fn earliest<const N: usize>(deadlines: [Option<Time>; N]) -> Option<Time> {
+    let mut first = None;
+    for deadline in &deadlines {
+        if deadline.is_some() && (first.is_none() || *deadline < first) {
+            first = *deadline;
+        }
+    }
+    first
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

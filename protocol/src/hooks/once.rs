@@ -5,6 +5,9 @@
 
 use bytes::Bytes;
 
+/// The words at each end of an input that its hint covers: a message's heading and its signature.
+const SAMPLED_WORDS: usize = 16;
+
 /// A cheap summary of an input, which selects its cache slot. A poor one only causes misses.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Hint {
@@ -16,8 +19,10 @@ pub(crate) struct Hint {
 
 impl Hint {
     pub(crate) fn of(bytes: &[u8]) -> Self {
-        let mut checksum = 0_u64;
-        for word in bytes.as_chunks().0 {
+        let words = bytes.as_chunks().0;
+        let (head, rest) = words.split_at(words.len().min(SAMPLED_WORDS));
+        let mut checksum = bytes.len() as u64;
+        for word in head.iter().chain(&rest[rest.len().saturating_sub(SAMPLED_WORDS)..]) {
             checksum = checksum.wrapping_add(u64::from_le_bytes(*word));
         }
         Self { checksum, bytes: bytes.len() }

@@ -73,12 +73,12 @@ impl Mesh {
                 return self.fail(now, link, Fault::Flooding);
             }
             Packet::Neighbours(neighbours) => {
-                let mut peers = neighbours.into_vec();
-                peers.push(Shorthand::of(peer));
+                let sender = Shorthand::of(peer);
+                let hint = Hint { checksum: sender.number(), bytes: 0 };
                 let hears = hooks::once(
-                    &peers,
-                    |_| Hint::of(bytes),
-                    |peers| Neighbourhood::of(peers.iter().copied()),
+                    &(neighbours, sender),
+                    |_| hint.and(Some(Hint::of(bytes))),
+                    |(peers, sender)| Neighbourhood::of(peers.iter().copied().chain([*sender])),
                 );
                 // The link is muted, and its peer will not repeat the list when it is unmuted.
                 if self.plumtree.neighbourhood_at(link).is_none() {

@@ -16,12 +16,10 @@ use core::time::Duration;
 
 use super::link::{Due, Link};
 use super::neighbours::MANY_LINKS;
-use super::packet::Packet;
 use super::{Lane, Mesh, membership};
 use crate::identity::PeerId;
 use crate::link::{CloseReason, LinkId};
-use crate::time::Time;
-use crate::wire::signal::LinkSignal;
+use crate::time::{Time, earliest};
 
 /// The maximum delay of an acknowledgement.
 const ACKNOWLEDGE: Duration = Duration::from_secs(1);
@@ -115,7 +113,7 @@ impl Liveness {
             Some(Wait::Due { until } | Wait::Overdue { until }) => Some(until),
             Some(Wait::Stalled) | None => None,
         };
-        until.into_iter().chain(self.acknowledge_at).min()
+        earliest([until, self.acknowledge_at])
     }
 
     /// Runs one expired timer.
@@ -170,7 +168,7 @@ impl Mesh {
             if known.liveness.acknowledge_at.take_if(|at| *at <= acknowledge_by).is_some() {
                 self.acknowledge(now, link);
             } else if known.due(ping_by, &self.config) == Some(Due::Ping) {
-                self.push(now, link, Lane::Control, Packet::Ping.encode().into());
+                self.push(now, link, Lane::Control, self.ping.clone().into());
             }
         }
     }
@@ -211,11 +209,6 @@ impl Mesh {
     }
 
     pub(super) fn acknowledge(&mut self, now: Time, link: LinkId) {
-        self.push(
-            now,
-            link,
-            Lane::Control,
-            Packet::of_signal(LinkSignal::Acknowledgement).encode().into(),
-        );
+        self.push(now, link, Lane::Control, self.acknowledgement.clone().into());
     }
 }

@@ -6,15 +6,17 @@ mod self_check;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::CircuitRole;
 use super::packet::{LIST_OVERHEAD_BYTES, Packet, Shorthand};
+use crate::hooks::{self, Hint};
 use crate::identity::PeerId;
 use crate::link::LinkId;
-use crate::time::Time;
+use crate::time::{Time, earliest};
 use crate::wire::List;
 use crate::wire::limits::NEIGHBOURS;
 
@@ -24,11 +26,27 @@ pub(super) const FEW_LINKS: usize = 16;
 pub(super) const MANY_LINKS: usize = 64;
 
 /// A peer and its neighbours, sorted; at most [`NEIGHBOURS`] and itself.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Neighbourhood {
     /// Compared first, because the lists of a dense mesh have long common prefixes.
     checksum: u64,
     peers: Arc<[Shorthand]>,
+}
+
+impl Ord for Neighbourhood {
+    fn cmp(&self, other: &Self) -> Ordering {
+        // Equal lists usually share their memory.
+        if Arc::ptr_eq(&self.peers, &other.peers) {
+            return Ordering::Equal;
+        }
+        self.checksum.cmp(&other.checksum).then_with(|| self.peers.cmp(&other.peers))
+    }
+}
+
+impl PartialOrd for Neighbourhood {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl Neighbourhood {
@@ -37,10 +55,9 @@ impl Neighbourhood {
         // Nearly sorted, because peers announce theirs in order.
         peers.sort();
         peers.dedup();
-        Self {
-            checksum: peers.iter().fold(0, |sum, peer| sum ^ peer.number()),
-            peers: peers.into(),
-        }
+        let checksum = peers.iter().fold(0, |sum, peer| sum ^ peer.number());
+        let hint = Hint { checksum, bytes: peers.len() * Shorthand::BYTES };
+        Self { checksum, peers: hooks::once(&peers, |_| hint, |peers| Arc::from(&peers[..])) }
     }
 
     #[cfg(any(test, feature = "fuzzing"))]
@@ -221,7 +238,7 @@ impl Schedule {
     }
 
     pub(super) fn deadline(&self) -> Option<Time> {
-        self.due.into_iter().chain(self.frozen_until).min()
+        earliest([self.due, self.frozen_until])
     }
 
     /// Whether an announcement is due, given the neighbour count. If so, records it as sent.

@@ -7,7 +7,6 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::link::{Due, Link};
-use super::packet::Packet;
 use super::{Config, Lane, Mesh};
 use crate::link::{CloseReason, LinkId};
 use crate::time::Time;
@@ -71,7 +70,7 @@ impl Mesh {
             match due {
                 Due::TimeOut => self.close(now, link, CloseReason::TimedOut),
                 Due::Datagram => self.flush(now, link),
-                Due::Ping => self.push(now, link, Lane::Control, Packet::Ping.encode().into()),
+                Due::Ping => self.push(now, link, Lane::Control, self.ping.clone().into()),
             }
         }
         self.coalesce_keep_alives(now);

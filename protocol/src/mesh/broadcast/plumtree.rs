@@ -38,8 +38,8 @@ use crate::mesh::budget::Bucket;
 use crate::mesh::neighbours::{Neighbourhood, Neighbourhoods};
 use crate::mesh::packet::{Packet, Shorthand};
 use crate::mesh::{Attempt, Lane, Rate, Serial, Tally};
-use crate::time::Time;
-use announcements::Queue;
+use crate::time::{Time, earliest};
+use announcements::Queues;
 
 /// The batch size at which announcements are sent immediately.
 pub(in crate::mesh) const DIGESTS: usize = 64;
@@ -146,6 +146,7 @@ pub(in crate::mesh) struct Plumtree {
     linked: Subset,
     /// The message that was last delivered, which is relayed if it is valid.
     latest: Option<Latest>,
+    queues: Queues,
     announce_at: Option<Time>,
     /// Links that may still be refused, each with the end of that period; oldest first.
     settling: VecDeque<(Time, LinkId)>,
@@ -179,7 +180,6 @@ struct Edge {
     /// For each tree, the time until which this link is protected from pruning. Most links are
     /// never grafted.
     holds_until: Option<Box<[Time; Tree::COUNT]>>,
-    queue: Queue,
     pulls: Bucket,
     repeats: Bucket,
 }
@@ -198,6 +198,7 @@ impl Plumtree {
             ordered_validators: Validators::NONE,
             linked: Subset::NONE,
             latest: None,
+            queues: Queues::default(),
             announce_at: None,
             settling: VecDeque::new(),
             tally: Tally {
@@ -300,7 +301,7 @@ impl Plumtree {
 
     pub(in crate::mesh) fn deadline(&self) -> Option<Time> {
         let settles = self.settling.front().map(|(at, _)| *at);
-        self.missing.deadline().into_iter().chain(self.announce_at).chain(settles).min()
+        earliest([self.missing.deadline(), self.announce_at, settles])
     }
 
     pub(in crate::mesh) const fn tally(&self) -> &Tally {
@@ -310,13 +311,14 @@ impl Plumtree {
     /// Bytes held by the broadcast.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(in crate::mesh) fn held(&self) -> usize {
-        let of_edges = self
-            .edges
-            .values()
-            .map(|edge| edge.queue.ids.len() * size_of::<MessageId>() + edge.hears.held());
+        let of_edges = self.edges.values().map(|edge| edge.hears.held());
         let latest = self.latest.as_ref().map_or(0, |latest| latest.body.len());
         let machines = self.seen.held() + self.cache.held() + self.missing.held();
-        machines + latest + self.neighbourhoods.held() + of_edges.sum::<usize>()
+        machines
+            + latest
+            + self.queues.held()
+            + self.neighbourhoods.held()
+            + of_edges.sum::<usize>()
     }
 
     fn link_up(&mut self, now: Time, link: LinkId, peer: PeerId, is_extra: bool) {
@@ -328,7 +330,6 @@ impl Plumtree {
             lazy: Trees::all(),
             unsettled: Some(Trees::default()),
             holds_until: None,
-            queue: Queue::default(),
             pulls: Bucket::new(now, self.limits.pulled),
             repeats: Bucket::new(now, self.limits.repeated),
         };
@@ -369,6 +370,7 @@ impl Plumtree {
     fn link_down(&mut self, link: LinkId) {
         let Some(gone) = self.edges.remove(&link) else { return };
         self.neighbourhoods.remove(link, &gone.hears);
+        self.queues.link_down(link);
         self.missing.link_down(link);
         // Another link to the same peer may have been pruned because of this one.
         let mut is_linked = false;
@@ -428,8 +430,10 @@ impl Plumtree {
 
     /// Records that a peer has a message; returns whether the link exists.
     fn note_holder(&mut self, link: LinkId, id: MessageId) -> bool {
-        let Some(edge) = self.edges.get_mut(&link) else { return false };
-        edge.queue.ids.remove(&id);
+        if !self.edges.contains_key(&link) {
+            return false;
+        }
+        self.queues.remove(link, id);
         self.outputs.push_back(Output::Withdraw { link, id });
         true
     }
@@ -500,16 +504,24 @@ impl Plumtree {
         let cached = Cached { packet, lane, tree, author, serial, at: now };
         // The other validators among the neighbours get the message too, and can announce it.
         let mut relays = self.linked;
-        for index in receivers.iter().filter_map(|link| self.edges.get(link)?.index) {
-            relays.set(index, false);
+        if from.is_some() {
+            for index in receivers.iter().filter_map(|link| self.edges.get(link)?.index) {
+                relays.set(index, false);
+            }
         }
         let is_scarce = from.is_some_and(|from| self.is_peripheral(from));
+        let mut is_announced = false;
         for link in receivers {
-            let Some(edge) = self.edges.get(&link) else { continue };
-            if from.is_some() && holders.contains(&link) {
+            // An author pushes to all its neighbours.
+            if from.is_none() {
+                self.outputs.push_back(push(link, id, &cached));
                 continue;
             }
-            if from.is_none() || (!edge.lazy.contains(tree) && hops < Hops::MOST) {
+            let Some(edge) = self.edges.get(&link) else { continue };
+            if holders.contains(&link) {
+                continue;
+            }
+            if !edge.lazy.contains(tree) && hops < Hops::MOST {
                 self.outputs.push_back(push(link, id, &cached));
                 continue;
             }
@@ -519,8 +531,12 @@ impl Plumtree {
                 let is_urgent = is_sampled
                     || is_scarce
                     || self.ordered_validators.are_many(&relays, &edge.linked);
-                self.announce_soon(now, link, id, is_urgent);
+                self.outputs.extend(self.queues.insert(now, link, id, is_urgent));
+                is_announced = true;
             }
+        }
+        if is_announced {
+            self.schedule_announcements(now);
         }
         self.cache.insert(id, cached);
     }
@@ -580,6 +596,9 @@ impl Plumtree {
         }
         if self.announce_at.take_if(|at| *at <= now).is_some() {
             self.send_announcements(now);
+        }
+        if self.missing.deadline().is_none_or(|at| at > now) {
+            return;
         }
         for (link, ids) in self.missing.overdue(now) {
             if self.edges.contains_key(&link) {

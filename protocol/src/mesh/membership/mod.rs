@@ -40,7 +40,7 @@ use crate::identity::PeerId;
 use crate::link::{CloseReason, Direction, Endpoint, LinkId};
 use crate::link_map::LinkMap;
 use crate::rng::Rng;
-use crate::time::Time;
+use crate::time::{Time, earliest};
 use crate::wire::List;
 
 /// Maximum endpoints in an introduction.
@@ -306,7 +306,7 @@ impl Membership {
     }
 
     pub(super) fn deadline(&self) -> Option<Time> {
-        [self.refuse_at, self.exchange_at, self.dial_at].into_iter().flatten().min()
+        earliest([self.refuse_at, self.exchange_at, self.dial_at])
     }
 
     /// Bytes stored about other peers.

@@ -5,12 +5,12 @@
 //! therefore take turns. Each holder starts with other links, so a peer rarely waits. By its turn
 //! at the remaining holders, it has often announced the message itself, or the message is obsolete.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
-use super::{DIGESTS, Output, Plumtree};
+use super::{DIGESTS, Edge, Output, Plumtree};
 use crate::link::LinkId;
 use crate::mesh::broadcast::cache::Cached;
 use crate::mesh::broadcast::sampling::draw;
@@ -25,19 +25,60 @@ const MOST_DIGEST_PAUSE: Duration = Duration::from_millis(250);
 /// The number of redundant links that get their turn after each delay.
 const LINKS_PER_TURN: usize = 16;
 
-/// The announcements that wait for one link.
+/// The announcements that wait, by link. Most links have none, and so no entry.
 #[derive(Clone, Debug, Default)]
+pub(super) struct Queues(pub(super) BTreeMap<LinkId, Queue>);
+
+/// The announcements that wait for one link.
+#[derive(Clone, Debug)]
 pub(super) struct Queue {
-    /// At most [`DIGESTS`].
-    pub(super) ids: BTreeSet<MessageId>,
+    /// Sorted; at least one, and fewer than [`DIGESTS`].
+    pub(super) ids: Vec<MessageId>,
     since: Time,
     /// Whether the peer may learn of one of them from few other nodes.
     is_urgent: bool,
 }
 
-impl Queue {
-    fn take(&mut self, link: LinkId) -> Output {
-        Output::Announce { link, ids: mem::take(&mut self.ids).into_iter().collect() }
+impl Queues {
+    /// Queues an announcement for a peer, and returns the batch if that is full. An urgent one does
+    /// not wait for the link's turn.
+    pub(super) fn insert(
+        &mut self,
+        now: Time,
+        link: LinkId,
+        id: MessageId,
+        is_urgent: bool,
+    ) -> Option<Output> {
+        let queue = self.0.entry(link).or_insert(Queue { ids: Vec::new(), since: now, is_urgent });
+        if let Err(position) = queue.ids.binary_search(&id) {
+            queue.ids.insert(position, id);
+        }
+        queue.is_urgent |= is_urgent;
+        if queue.ids.len() >= DIGESTS { self.take(link) } else { None }
+    }
+
+    /// Drops an announcement, because the peer has the message.
+    pub(super) fn remove(&mut self, link: LinkId, id: MessageId) {
+        let Some(queue) = self.0.get_mut(&link) else { return };
+        if let Ok(position) = queue.ids.binary_search(&id) {
+            queue.ids.remove(position);
+        }
+        if queue.ids.is_empty() {
+            self.0.remove(&link);
+        }
+    }
+
+    pub(super) fn link_down(&mut self, link: LinkId) {
+        self.0.remove(&link);
+    }
+
+    #[cfg(any(test, feature = "fuzzing"))]
+    pub(super) fn held(&self) -> usize {
+        self.0.values().map(|queue| size_of_val(&queue.ids[..])).sum()
+    }
+
+    fn take(&mut self, link: LinkId) -> Option<Output> {
+        Some(Output::Announce { link, ids: self.0.remove(&link)?.ids })
     }
 }
 
@@ -60,7 +101,10 @@ impl Plumtree {
             is_for_all || self.ordered_validators.announces(now, &self.linked, **link, &edge.linked)
         });
         let links: Vec<LinkId> = receivers.map(|(link, _)| *link).collect();
-        links.into_iter().for_each(|link| self.announce_soon(now, link, id, true));
+        for link in links {
+            self.outputs.extend(self.queues.insert(now, link, id, true));
+            self.schedule_announcements(now);
+        }
     }
 
     /// Whether this link's peer is a player with few links, whose messages have few other relays.
@@ -72,27 +116,7 @@ impl Plumtree {
         })
     }
 
-    /// Queues an announcement for a peer. An urgent one does not wait for the link's turn.
-    pub(super) fn announce_soon(
-        &mut self,
-        now: Time,
-        link: LinkId,
-        id: MessageId,
-        is_urgent: bool,
-    ) {
-        let Some(queue) = self.edges.get_mut(&link).map(|edge| &mut edge.queue) else { return };
-        if queue.ids.is_empty() {
-            *queue = Queue { since: now, ..Queue::default() };
-        }
-        queue.ids.insert(id);
-        queue.is_urgent |= is_urgent;
-        if queue.ids.len() >= DIGESTS {
-            self.outputs.push_back(queue.take(link));
-        }
-        self.schedule_announcements(now);
-    }
-
-    fn schedule_announcements(&mut self, now: Time) {
+    pub(super) fn schedule_announcements(&mut self, now: Time) {
         self.announce_at.get_or_insert_with(|| {
             // A millisecond for each link, because a batch may go to all.
             let links = if self.edges.len() > MANY_LINKS { self.edges.len() } else { 0 };
@@ -105,25 +129,29 @@ impl Plumtree {
     pub(super) fn send_announcements(&mut self, now: Time) {
         let links = self.edges.len();
         let mut waiting = Vec::new();
-        for (&link, edge) in self.edges.iter_mut() {
+        self.queues.0.retain(|&link, queue| {
             if links > FEW_LINKS {
                 // A request for any other message would be ignored.
-                edge.queue.ids.retain(|id| self.cache.get(*id).is_some());
+                queue.ids.retain(|id| self.cache.get(*id).is_some());
             }
-            if edge.queue.ids.is_empty() {
-                continue;
+            if queue.ids.is_empty() {
+                return false;
             }
             let is_redundant =
-                links > MANY_LINKS && self.ordered_validators.are_many(&self.linked, &edge.linked);
-            if is_redundant && !edge.queue.is_urgent {
-                waiting.push((link, &mut edge.queue));
+                |edge: &Edge| self.ordered_validators.are_many(&self.linked, &edge.linked);
+            let waits = !queue.is_urgent
+                && links > MANY_LINKS
+                && self.edges.get(&link).is_some_and(|edge| is_redundant(edge));
+            if waits {
+                waiting.push((queue.since, draw(now, link), link));
             } else {
-                self.outputs.push_back(edge.queue.take(link));
+                self.outputs.push_back(Output::Announce { link, ids: mem::take(&mut queue.ids) });
             }
-        }
-        waiting.sort_by_cached_key(|(link, queue)| (queue.since, draw(now, *link)));
-        let turn = waiting.iter_mut().take(LINKS_PER_TURN);
-        self.outputs.extend(turn.map(|(link, queue)| queue.take(*link)));
+            waits
+        });
+        waiting.sort_unstable();
+        let turn = waiting.iter().take(LINKS_PER_TURN);
+        self.outputs.extend(turn.filter_map(|(.., link)| self.queues.take(*link)));
         if waiting.len() > LINKS_PER_TURN {
             self.schedule_announcements(now);
         }

@@ -22,6 +22,11 @@ impl Plumtree {
         for (link, edge) in self.edges.iter() {
             self.check_edge(now, *link, edge)?;
         }
+        gossiping.include("a queue of announcements", self.queues.0.keys().copied())?;
+        for queue in self.queues.0.values() {
+            at_most("queued announcements", queue.ids.len(), 63)?;
+            due_within("an announcement", self.announce_at, now, Duration::from_millis(250))?;
+        }
         self.check_linked_validators()?;
         self.neighbourhoods
             .self_check(self.edges.iter().map(|(link, edge)| (*link, &edge.hears)))?;
@@ -41,10 +46,6 @@ impl Plumtree {
         if edge.hears.as_slice().len() > 1 {
             let is_current = edge.linked == validators.among(&edge.hears);
             ensure!(is_current, "the validators next to the peer of link {link} are stale");
-        }
-        at_most("queued announcements", edge.queue.ids.len(), 63)?;
-        if !edge.queue.ids.is_empty() {
-            due_within("an announcement", self.announce_at, now, Duration::from_millis(250))?;
         }
         if edge.unsettled.is_some() {
             let due = self.settling.iter().find(|(_, other)| *other == link).map(|(at, _)| *at);
