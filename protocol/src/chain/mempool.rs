@@ -332,10 +332,12 @@ impl Mempool {
 
     /// The next transaction to evict, while the mempool is over a limit.
     pub(super) fn victim(&self) -> Option<TransactionId> {
+        // This runs after every event, so the totals are tested before the tree is read.
+        if !self.is_overfull() && self.load.deferred_weight <= DEFERRED_WEIGHT {
+            return None;
+        }
         let (rank, peer) = self.evictable.first()?;
-        let is_over =
-            self.is_overfull() || (!rank.is_ready && self.load.deferred_weight > DEFERRED_WEIGHT);
-        if !is_over {
+        if rank.is_ready && !self.is_overfull() {
             return None;
         }
         Some(self.by_sender.get(peer)?.pending.values().next_back()?.transaction.id())

@@ -8,7 +8,7 @@ use crate::journal::Entry;
 use crate::light::is_page_endpoint;
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::mesh_input;
-use crate::time::{BlockTime, Time};
+use crate::time::{BlockTime, Time, earliest};
 
 /// The components to tick.
 #[derive(Clone, Copy)]
@@ -137,7 +137,7 @@ impl Full {
             self.messenger.deadline(),
             self.circuits.deadline(self.privacy.has_strangers()),
         ];
-        self.clock.set_alarm(deadlines.into_iter().flatten().min());
+        self.clock.set_alarm(earliest(deadlines));
         assert!(!is_due(self.deadline()), "the next deadline is in the future");
     }
 
@@ -159,8 +159,6 @@ impl Full {
             {
                 self.on_messenger(output);
             } else if let Some(output) = self.mesh.poll() {
-                // The previous message has been handled, and relayed if it was valid.
-                self.gossip = None;
                 self.on_mesh(output);
             } else {
                 return;
@@ -168,12 +166,15 @@ impl Full {
         }
     }
 
-    /// Passes the mesh's frames to the driver. Returns `false` after any other kind of output.
+    /// Passes the mesh's frames to the driver. Returns `false` after an output that may concern
+    /// other components.
     pub(super) fn flush_frames(&mut self) -> bool {
         while let Some(output) = self.mesh.poll() {
-            let is_frame = matches!(output, mesh::Output::Send { .. });
+            let causes_work = !matches!(output, mesh::Output::Send { .. });
+            #[cfg(feature = "simulation")]
+            let causes_work = causes_work && !self.is_held(&output);
             self.on_mesh(output);
-            if !is_frame {
+            if causes_work {
                 return false;
             }
         }

@@ -43,7 +43,7 @@ use crate::hooks::Hooks;
 use crate::identity::{Address, Context, Epoch, PeerId};
 use crate::keyring::{Keyring, StoredKeys};
 use crate::mesh::{self, Mesh};
-use crate::time::{BlockTime, Time};
+use crate::time::{BlockTime, Time, earliest};
 use crate::wire::Hash;
 use actions::Actions;
 use clock::Clock;
@@ -178,6 +178,13 @@ impl Full {
                     return;
                 }
             }
+            // Keep-alives, announcements and duplicates also end in the mesh.
+            Event::Received { link, frame } if !is_due => {
+                self.mesh.handle(now, mesh::Input::Received { link, frame });
+                if self.flush_frames() {
+                    return self.chain.set_clock(self.wall_clock());
+                }
+            }
             event => self.route(event),
         }
         self.run_until_idle();
@@ -219,9 +226,14 @@ impl Full {
     }
 
     pub(super) fn poll(&mut self) -> Option<Action> {
+        let action = self.actions.pop();
+        // Most actions are frames, which reach no hook.
+        if let Some(Action::Send { .. }) = action {
+            return action;
+        }
         let _hooks = self.hooks.enter();
         // Jobs come last, so that all signatures of an event share one.
-        let action = self.actions.pop().or_else(|| self.next_job().map(Action::Run));
+        let action = action.or_else(|| self.next_job().map(Action::Run));
         if let Some(Action::Notify(notice)) = &action {
             count_notice(notice);
         }
@@ -232,7 +244,7 @@ impl Full {
         if self.actions.is_halted() {
             return None;
         }
-        self.mesh.deadline().into_iter().chain(self.clock.alarm()).min()
+        earliest([self.mesh.deadline(), self.clock.alarm()])
     }
 
     /// Returns the finalized state: accounts and tables.

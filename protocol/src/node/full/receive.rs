@@ -55,6 +55,8 @@ impl Gossip {
 
 impl Full {
     pub(crate) fn on_mesh(&mut self, output: mesh::Output) {
+        // The previous message has been handled, and relayed if it was valid.
+        self.gossip = None;
         match output.into() {
             FromMesh::ForDriver(action) => {
                 let suspicion = suspicion(&action);
