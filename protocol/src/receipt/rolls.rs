@@ -252,24 +252,25 @@ impl Rolls {
         state: &'a State,
         dice_keys: &mut BTreeMap<StateKey, (&'a StateEntry, StateProof)>,
     ) {
-        let prove = |key: StateKey| state.prove(&key).expect("the table and dice key exist");
-        let (StateEntry::Table(table), table_proof) = prove(StateKey::Table(id)) else {
-            unreachable!("a table key maps to a table")
-        };
-        let Phase::Rolling { ticket } = table.table.phase() else {
-            unreachable!("a roll is settled in a later block")
-        };
-        let place = StateKey::DiceKey(header.epoch, ticket.key_version);
-        let (StateEntry::DiceKey(dice_key), key_proof) =
-            dice_keys.entry(place).or_insert_with(|| prove(place))
-        else {
-            unreachable!("the entry is a dice key")
-        };
+        let table = state.table(id).expect("a roll's table exists");
         let roll = (id, table.table.round());
-        // The fields of `Evidence`, without copying the table.
-        let evidence = encode_exact(&((table, table_proof), (dice_key, &*key_proof), throw));
-        let name = || Hash::of_bytes("bitcraps 2026 shared evidence", &evidence);
-        let evidence = hooks::same(name, || Arc::new(evidence.clone()));
+        // The header commits to the state and the body, and so to all of the evidence.
+        let name = || Hash::of("bitcraps 2026 shared evidence", &(header, id));
+        let evidence = hooks::same(name, || {
+            let prove = |key: StateKey| state.prove(&key).expect("the table and dice key exist");
+            let Phase::Rolling { ticket } = table.table.phase() else {
+                unreachable!("a roll is settled in a later block")
+            };
+            let place = StateKey::DiceKey(header.epoch, ticket.key_version);
+            let (StateEntry::DiceKey(dice_key), key_proof) =
+                dice_keys.entry(place).or_insert_with(|| prove(place))
+            else {
+                unreachable!("the entry is a dice key")
+            };
+            let (_, table_proof) = prove(StateKey::Table(id));
+            // The fields of `Evidence`, without copying the table.
+            Arc::new(encode_exact(&((table, table_proof), (dice_key, &*key_proof), throw)))
+        });
         self.bytes += evidence.len();
         let kept = CachedRoll {
             header: *header,

@@ -1,5 +1,7 @@
 //! Forged key generation messages, signed with the hostile validator's own key.
 
+use std::cell::LazyCell;
+
 use bitcraps_protocol::beacon::generation::{
     Attest, Deal, Generation, Kind, Participant, Record, SignedRecord, Statement, Step,
 };
@@ -107,7 +109,8 @@ impl Forger {
         let record = read(signed)?;
         let generations = [state.generation(), state.next_generation()];
         let generation = generations.into_iter().flatten().find(|it| it.epoch == record.epoch)?;
-        let others = self.deals(&record, generation, state, history);
+        // Decoding all deals takes milliseconds, and most forgeries need none.
+        let others = LazyCell::new(|| self.deals(&record, generation, state, history));
         match (mutation, &record.statement) {
             (Mutation::Shares, Statement::Deal(deal)) => {
                 // A member that is away complains late, when the key may be in use already.
@@ -275,11 +278,13 @@ impl Forger {
             .filter(|heard| (heard.epoch, heard.version) == (record.epoch, record.version))
             .collect();
         let of = |dealer: ValidatorIndex| {
-            let said = heard.iter().find_map(|heard| match &heard.statement {
-                Statement::Deal(deal) if heard.author == dealer => Some((**deal).clone()),
-                Statement::Deal(_) | Statement::Attest(_) => None,
-            });
-            let deal = state.deal_in(record.epoch, record.version, dealer).cloned().or(said)?;
+            let said = || {
+                heard.iter().find_map(|heard| match &heard.statement {
+                    Statement::Deal(deal) if heard.author == dealer => Some(&**deal),
+                    Statement::Deal(_) | Statement::Attest(_) => None,
+                })
+            };
+            let deal = state.deal_in(record.epoch, record.version, dealer).or_else(said)?.clone();
             Some((dealer, deal))
         };
         others.filter_map(of).collect()

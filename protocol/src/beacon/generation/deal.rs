@@ -203,7 +203,7 @@ impl Deal {
         if threshold == 0 || sizes != (usize::from(threshold), members) {
             return Err(DealError::Size);
         }
-        if self.points().is_some() { Ok(()) } else { Err(DealError::Commitment) }
+        if self.shared_points().is_some() { Ok(()) } else { Err(DealError::Commitment) }
     }
 
     /// Decrypts and verifies the share of `receiver`, whose sealing secret is `secret`. On failure,

@@ -10,6 +10,7 @@ mod pool;
 mod tests;
 mod turn;
 
+use std::collections::VecDeque;
 use std::mem::take;
 use std::time::Duration;
 
@@ -25,6 +26,9 @@ pub use agenda::Agenda;
 use pool::Pool;
 use turn::{Effect, Inbox, Log, Turn};
 
+/// The largest buffer that is reused, in items. Otherwise each would grow to the largest burst.
+const MAX_SPARE_CAPACITY: usize = 64;
+
 /// The state of the scheduler.
 #[derive(Debug, Default)]
 pub(super) struct Windows {
@@ -34,6 +38,8 @@ pub(super) struct Windows {
     ready: Vec<usize>,
     /// Events that one node has caused at another without a frame. They follow the window.
     deferred: Vec<(usize, Event)>,
+    /// The empty buffers of finished turns.
+    spare_effects: Vec<Vec<Effect>>,
     pool: Pool<Box<Turn>>,
 }
 
@@ -176,11 +182,12 @@ impl World {
             clock: self.nodes[node].clock.clone(),
             decisions,
             inbox,
+            sent: VecDeque::new(),
             window_end,
             sends_at_once: self.run_config.link.kilobits_per_second == 0,
             // Jobs can start with any event.
             is_watched: self.run_config.offloading,
-            log: Log::default(),
+            log: Log::reusing(self.windows.spare_effects.pop().unwrap_or_default()),
         }))
     }
 
@@ -190,18 +197,20 @@ impl World {
         self.decisions.join(decisions);
         if !inbox.is_empty() {
             self.windows.ready.push(node);
+        }
+        if !inbox.is_empty() || inbox.capacity() <= MAX_SPARE_CAPACITY {
             self.windows.inboxes[node] = inbox;
         }
         (node, log)
     }
 
     /// Executes the actions of a turn, each at its own time, and checks the node.
-    fn apply(&mut self, node: usize, log: Log) {
+    fn apply(&mut self, node: usize, mut log: Log) {
         let height = self.nodes[node].height;
         let last_actions = log.last_actions.unwrap_or(0);
         let reported = log.effects.len() - last_actions;
         self.digest.word(log.digest.value());
-        for (index, effect) in log.effects.into_iter().enumerate() {
+        for (index, effect) in log.effects.drain(..).enumerate() {
             match effect {
                 Effect::Handled { at, kind, what } => {
                     self.now = at;
@@ -225,6 +234,9 @@ impl World {
                     }
                 }
             }
+        }
+        if log.effects.capacity() <= MAX_SPARE_CAPACITY {
+            self.windows.spare_effects.push(log.effects);
         }
         self.now = log.now;
         if let Some(panic) = log.panic {

@@ -29,6 +29,8 @@ pub(super) struct Turn {
     pub(super) clock: Clock,
     pub(super) decisions: Decisions,
     pub(super) inbox: Inbox,
+    /// The links whose frames have just left. They follow the inbox's events of the same time.
+    pub(super) sent: VecDeque<LinkId>,
     pub(super) window_end: Time,
     /// Whether frames leave at once, so that [`Event::Sent`] needs no step of its own.
     pub(super) sends_at_once: bool,
@@ -85,12 +87,20 @@ impl Turn {
                 self.handle(event);
             }
         }
+        for link in self.sent.drain(..) {
+            insert(&mut self.inbox, self.log.now, Some(Event::Sent { link }));
+        }
     }
 
     fn next_event(&mut self) -> Option<(Time, Option<Event>)> {
-        let next = self.inbox.front().map_or(self.window_end, |(at, _)| *at);
+        let (now, first) = (self.log.now, self.inbox.front().map(|(at, _)| *at));
+        let is_sent_next = !self.sent.is_empty() && first.is_none_or(|at| at > now);
+        let next = if is_sent_next { now } else { first.unwrap_or(self.window_end) };
         match self.log.deadline.map(|deadline| self.clock.simulated(deadline)) {
-            Some(due) if due <= next => Some((due.max(self.log.now), Some(Event::Tick))),
+            Some(due) if due <= next => Some((due.max(now), Some(Event::Tick))),
+            Some(_) | None if is_sent_next => {
+                self.sent.pop_front().map(|link| (now, Some(Event::Sent { link })))
+            }
             Some(_) | None => self.inbox.pop_front(),
         }
     }
@@ -124,18 +134,21 @@ impl Turn {
             self.log.last_actions = Some(caused.len());
             return;
         }
-        for link in caused.iter().filter_map(sent_on) {
-            insert(&mut self.inbox, at, Some(Event::Sent { link }));
-        }
+        self.sent.extend(caused.iter().filter_map(sent_on));
     }
 }
 
 impl Log {
+    /// Creates a log that fills an empty buffer of an earlier one.
+    pub(super) fn reusing(effects: Vec<Effect>) -> Self {
+        Self { effects, ..Self::default() }
+    }
+
     fn push(&mut self, action: Action) {
         let Action::Send { link, frame } = action else {
             return self.effects.push(Effect::Other(Box::new(action)));
         };
-        if frame != self.previous.0 {
+        if !std::ptr::eq(&frame[..], &self.previous.0[..]) && frame != self.previous.0 {
             self.previous = (frame.clone(), Digest::default());
             self.previous.1.bytes(&frame);
         }
