@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
 """Measures whole simulations of 7 to 10,000 nodes, and prints the table that opens README.md.
 
-Every run uses the newest rules of its program, and must pass. A row is the median of its seeds. The 300
-nodes also run with the baseline: each strategy that acts there must act here, and the number of threads
-must not change the digest. Needs Linux, for the peak memory.
+Every run uses the newest rules of its program, and must pass. A row has the medians of its seeds, and the
+CPU time of the slowest. Needs Linux, for the peak memory. The script fails unless:
+
+* the slowest seed of the 31 validators takes at most twice their median CPU time;
+* the 300 nodes have the same digest on one thread and on two;
+* with a baseline, they take at most 70 % of its CPU time over all seeds, and each strategy that acts
+  there acts here.
 """
 
 import argparse
@@ -15,6 +19,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -22,12 +27,14 @@ from typing import Any
 
 Report = dict[str, Any]
 
-SEEDS = (55022, 910001, 910002)
+SEEDS = (55022, *range(910001, 910020))
+MAX_SLOWEST_TO_MEDIAN = 2.0
+MAX_SHARE_OF_BASELINE = 0.7
 README = Path(__file__).resolve().parents[1] / "README.md"
 TABLE = re.compile(r"(?<=<!-- measure.py -->\n).*(?=<!-- end -->)", re.DOTALL)
 HEADER = """\
-| network | program | threads | blocks | rolls | CPU time | wall-clock time | memory |
-|---|---|---|---|---|---|---|---|
+| network | program | threads | seeds | blocks | rolls | CPU time | slowest seed | wall-clock time | memory |
+|---|---|---|---|---|---|---|---|---|---|
 """
 
 
@@ -39,7 +46,7 @@ class Case:
     program: Path
     flags: str
     threads: int | None = 1
-    seeds: tuple[int, ...] = SEEDS
+    seeds: tuple[int, ...] = SEEDS[:5]
 
     def run(self, seed: int, results: Path) -> Report:
         """Returns the report of a seed, from `results` if this program has already made it."""
@@ -57,19 +64,62 @@ class Case:
         return report
 
 
+def median(reports: list[Report], key: str) -> float:
+    """Returns the median of a number in the reports."""
+    return statistics.median(float(report[key]) for report in reports)
+
+
+def millions(cost: float, unit: str) -> str:
+    """Formats microseconds or bytes."""
+    return f"{cost / 1e6:,.{1 if cost < 10e6 else 0}f} {unit}"
+
+
+def slowest(reports: list[Report]) -> Report:
+    """Returns the report with the most CPU time."""
+    return max(reports, key=lambda report: report["cpu_us"])
+
+
 def row(case: Case, reports: list[Report], baseline: list[Report]) -> str:
     """Returns a row, with its costs as a share of the baseline's if there is one."""
+
+    def cost(key: str, unit: str) -> str:
+        share = f" ({100 * median(reports, key) / median(baseline, key):.0f} %)" if baseline else ""
+        return millions(median(reports, key), unit) + share
+
     version = subprocess.check_output([case.program, "--version"], text=True).split()[1]
     blocks = statistics.median(report["tally"]["height"] for report in reports)
-    rolls = statistics.median(report["settled_rolls"] for report in reports)
-    cells = [case.name, version, str(case.threads or 1), str(blocks), str(rolls)]
-    for key, unit in [("cpu_us", "s"), ("real_us", "s"), ("peak_memory_bytes", "MB")]:
-        cost = statistics.median(report[key] for report in reports)
-        cell = f"{cost / 1e6:,.{1 if cost < 10e6 else 0}f} {unit}"
-        if baseline:
-            cell += f" ({100 * cost / statistics.median(report[key] for report in baseline):.0f} %)"
-        cells.append(cell)
+    cells = [case.name, version, str(case.threads or 1), str(len(reports))]
+    cells += [f"{blocks:.0f}", f"{median(reports, 'settled_rolls'):.0f}"]
+    cells += [cost("cpu_us", "s"), millions(slowest(reports)["cpu_us"], "s")]
+    cells += [cost("real_us", "s"), cost("peak_memory_bytes", "MB")]
     return f"| {' | '.join(cells)} |\n"
+
+
+def check_spread(reports: list[Report]) -> Iterator[str]:
+    """Yields an error if the slowest seed takes too much longer than the median."""
+    worst = slowest(reports)
+    ratio = worst["cpu_us"] / median(reports, "cpu_us")
+    if ratio > MAX_SLOWEST_TO_MEDIAN:
+        seed, limit = worst["config"]["seed"], MAX_SLOWEST_TO_MEDIAN
+        yield f"seed {seed} of the 31 validators takes {ratio:.2f} times the median; the limit is {limit:g}"
+
+
+def check_threads(single: list[Report], parallel: list[Report]) -> Iterator[str]:
+    """Yields an error for each run that depends on the number of threads."""
+    for one, two in zip(single, parallel, strict=True):
+        if one["digest"] != two["digest"]:
+            yield f"seed {one['config']['seed']} has another digest on two threads"
+
+
+def check_baseline(reports: list[Report], baseline: list[Report]) -> Iterator[str]:
+    """Yields errors if the 300 nodes save too little CPU time, or test less than the baseline."""
+    share = sum(report["cpu_us"] for report in reports) / sum(report["cpu_us"] for report in baseline)
+    if share > MAX_SHARE_OF_BASELINE:
+        yield f"the 300 nodes take {share:.1%} of the baseline's CPU time; the limit is {MAX_SHARE_OF_BASELINE:.0%}"
+    for before, after in zip(baseline, reports, strict=True):
+        if idle := sorted(before["followed"].keys() - after["followed"].keys()):
+            seed = after["config"]["seed"]
+            yield f"with seed {seed}, these strategies act only in the baseline: {', '.join(idle)}"
 
 
 def machine(jobs: int) -> str:
@@ -105,31 +155,28 @@ def measure(cases: list[Case], jobs: int, results: Path) -> dict[Case, list[Repo
 
 
 def main() -> None:
-    """Measures, prints the table, and checks that the faster runs test no less."""
+    """Measures, prints the table, and checks the targets."""
     given = options()
     program = given.program.resolve()
-    small = [
-        Case("1 validator, 6 light nodes", program, "--nodes 1 --players 6 --light 6 --rolls 100"),
-        Case("31 validators, 10 hostile", program, "--nodes 31 --byzantine 10"),
-    ]
+    usual = Case("1 validator, 6 light nodes", program, "--nodes 1 --players 6 --light 6 --rolls 100")
+    hostile = Case("31 validators, 10 hostile", program, "--nodes 31 --byzantine 10", seeds=SEEDS)
     hundreds = Case("300 nodes", program, "--nodes 100 --byzantine 33 --players 200 --light 100")
     parallel = replace(hundreds, threads=2)
     earlier = [replace(hundreds, program=given.baseline.resolve(), threads=None)] if given.baseline else []
     flags = "--nodes 128 --byzantine 42 --players 9872 --light 9672 --rolls 100"
     large = [hundreds, parallel, Case("10,000 nodes", program, flags, seeds=SEEDS[:1])]
     with tempfile.TemporaryDirectory() as scratch:
-        reports = measure(small + earlier + large, given.jobs, given.results or Path(scratch))
+        reports = measure([usual, hostile, *earlier, *large], given.jobs, given.results or Path(scratch))
 
     baseline = reports[earlier[0]] if earlier else []
     rows = (row(case, of_case, baseline if case in large else []) for case, of_case in reports.items())
     table = HEADER + "".join(rows) + machine(given.jobs)
     print(table)
-    for seed, one, two in zip(SEEDS, reports[hundreds], reports[parallel], strict=True):
-        if one["digest"] != two["digest"]:
-            sys.exit(f"seed {seed} has another digest on two threads")
-    for seed, before, after in zip(SEEDS, baseline, reports[hundreds], strict=False):
-        if idle := sorted(before["followed"].keys() - after["followed"].keys()):
-            sys.exit(f"with seed {seed}, these strategies act only in the baseline: {', '.join(idle)}")
+    errors = [*check_spread(reports[hostile]), *check_threads(reports[hundreds], reports[parallel])]
+    if baseline:
+        errors += check_baseline(reports[hundreds], baseline)
+    if errors:
+        sys.exit("\n".join(errors))
     if given.write:
         README.write_text(TABLE.sub(lambda _: table, README.read_text(encoding="utf-8")), encoding="utf-8")
 
