@@ -36,7 +36,7 @@ pub use self::runner::Runner;
 pub use self::workload::owners;
 pub use self::world::{air, decision, digest, network, process, queue};
 #[doc(hidden)]
-pub use self::{explore::aims, report::tested};
+pub use self::{explore::aims, report::record, report::tested};
 
 /// The version of the simulator. A seed draws another run in another version, so reports and saved
 /// runs name it.

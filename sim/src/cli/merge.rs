@@ -8,6 +8,7 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_sim::aims::{self, Goal};
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::{RunConfig, Scheduler};
+use bitcraps_sim::record::{self, Context, Record};
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::{self, Summary};
 use bitcraps_sim::tested::Tested;
@@ -17,7 +18,6 @@ use serde::Serialize;
 
 use super::junit::Junit;
 use super::print;
-use super::record::{self, Context, Record};
 use super::results::{Results, failure_name};
 use super::shards::{self, Plans, Shard};
 use super::summary::{counted, listed};
@@ -140,7 +140,7 @@ fn add_file<'a>(groups: &mut Vec<Group<'a>>, path: &'a Path) -> anyhow::Result<(
             record.context.requested.get_or_insert_with(Requested::nothing);
         }
         rounding::warn(path, &record.report.config);
-        let plan = record.context.swarm.as_ref().map(|origin| origin.plan()).transpose();
+        let plan = record.context.swarm.as_ref().map(shards::plan).transpose();
         let plan = plan.with_context(|| format!("{}: invalid key `swarm`", path.display()))?;
         let plan = plan.or(guessed.filter(|_| is_old(&record)));
         let index = groups.iter().position(|group| group.accepts(&record)).unwrap_or_else(|| {

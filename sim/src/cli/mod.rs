@@ -12,7 +12,6 @@ mod merge;
 mod nights;
 mod print;
 mod progress;
-mod record;
 mod resources;
 mod results;
 mod rounding;

@@ -2,28 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_sim::record::Origin;
 use bitcraps_sim::swarm::Swarm;
-use serde::{Deserialize, Serialize};
 
 use super::flags;
 use super::summary::{counted, listed};
 
 /// The most incomplete shards of one range that are listed.
 const LISTED_SHARDS: usize = 64;
-
-/// The key `swarm` of a line of `swarm --json`. Numbers are text, so that jq does not round them.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Origin {
-    /// A digest of the networks that the options describe. All shards of a swarm have the same.
-    pub(super) scenario: String,
-    /// As for `--seeds`.
-    seeds: String,
-    /// As for `--shard`.
-    shard: String,
-    /// The last seed that was started, once `--budget` is spent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    budget_ended_after: Option<String>,
-}
 
 /// One shard of a range of seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,26 +23,24 @@ pub(super) struct Shard {
 /// Shards, each with the last seed that it has to run. A budget may end it before its range does.
 pub(super) type Plans = BTreeMap<Shard, u64>;
 
-impl Origin {
-    pub(super) fn new(scenario: &str, shard: Shard, budget_ended_after: Option<u64>) -> Self {
-        Self {
+/// Returns the shard of a line, and the last seed that it has to run, as far as the line knows.
+pub(super) fn plan(origin: &Origin) -> anyhow::Result<(Shard, u64)> {
+    let range = flags::seeds(&origin.seeds)?;
+    let (index, count) = flags::shard(&origin.shard)?;
+    let last = origin.budget_ended_after.as_deref().map(str::parse).transpose()?;
+    Ok((Shard { range, count, index }, last.unwrap_or(range.1)))
+}
+
+impl Shard {
+    pub(super) fn origin(self, scenario: &str, budget_ended_after: Option<u64>) -> Origin {
+        Origin {
             scenario: scenario.to_owned(),
-            seeds: format!("{}..{}", shard.range.0, shard.range.1),
-            shard: format!("{}/{}", shard.index, shard.count),
+            seeds: format!("{}..{}", self.range.0, self.range.1),
+            shard: format!("{}/{}", self.index, self.count),
             budget_ended_after: budget_ended_after.map(|seed| seed.to_string()),
         }
     }
 
-    /// Returns the shard and the last seed that it has to run, as far as this line knows.
-    pub(super) fn plan(&self) -> anyhow::Result<(Shard, u64)> {
-        let range = flags::seeds(&self.seeds)?;
-        let (index, count) = flags::shard(&self.shard)?;
-        let last = self.budget_ended_after.as_deref().map(str::parse).transpose()?;
-        Ok((Shard { range, count, index }, last.unwrap_or(range.1)))
-    }
-}
-
-impl Shard {
     /// Returns the shard's seeds up to `last`.
     pub(super) fn up_to(self, last: u64) -> Swarm {
         let shard = (self.index, self.count);

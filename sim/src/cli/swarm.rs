@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bitcraps_sim::digest::Digest;
 use bitcraps_sim::failure::FailedRun;
+use bitcraps_sim::record::Origin;
 use bitcraps_sim::run::{RunOutcome, RunReport};
 use bitcraps_sim::scenario::{NetworkOptions, units};
 use bitcraps_sim::swarm;
@@ -21,7 +22,7 @@ use super::junit::Junit;
 use super::progress::Progress;
 use super::results::{Results, failure_name};
 use super::run::Json;
-use super::shards::{Origin, Shard};
+use super::shards::Shard;
 use super::summary::counted;
 use super::{files, print_error, print_line, signals};
 
@@ -232,7 +233,7 @@ impl Session {
     }
 
     fn origin(&self) -> Origin {
-        Origin::new(&self.scenario, self.shard, self.budget_ended_after())
+        self.shard.origin(&self.scenario, self.budget_ended_after())
     }
 
     fn kept(&self, seed: u64) -> PathBuf {

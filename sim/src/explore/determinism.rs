@@ -98,7 +98,7 @@ fn run(
         command.arg("--trace").arg(trace);
     }
     let output = command.output().with_context(|| format!("running {}", program.display()))?;
-    let Ok(report) = serde_json::from_slice::<RunReport>(&output.stdout) else {
+    let Ok(report) = bitcraps_api::house::parse(&output.stdout) else {
         bail!(
             "{} gave no report for seed {seed}: {}",
             program.display(),

@@ -4,6 +4,8 @@ pub mod compare;
 pub mod diagnosis;
 pub mod failure;
 pub mod faults;
+#[doc(hidden)]
+pub mod record;
 pub mod recorder;
 pub mod samples;
 pub mod show;

@@ -1,35 +1,54 @@
-//! Reads the lines of `swarm --json` and `run --json`.
+//! Reads the lines of `swarm --json` and `run --json`. Only the command line needs this, but in its
+//! crate the parser of configurations would be compiled a second time.
 
 use std::fmt;
 use std::path::Path;
 
-use bitcraps_sim::run::RunReport;
-use bitcraps_sim::swarm::REPORTS_BYTES;
-use bitcraps_sim::verdict::Requested;
 use serde::de::value::{MapAccessDeserializer, StringDeserializer};
 use serde::de::{DeserializeSeed, MapAccess, Visitor};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
-use super::shards::Origin;
+use crate::run::RunReport;
+use crate::swarm::REPORTS_BYTES;
+use crate::verdict::Requested;
 
 /// A report, with the keys that the command line adds to it.
-pub(super) struct Record {
-    pub(super) report: RunReport,
-    pub(super) context: Context,
+#[derive(Debug)]
+pub struct Record {
+    /// The report.
+    pub report: RunReport,
+    /// The other keys.
+    pub context: Context,
 }
 
 /// The keys that the command line adds to a report. Files stored by 0.4.0 or earlier have at
 /// most `vacuous`.
-#[derive(Default)]
-pub(super) struct Context {
-    pub(super) requested: Option<Requested>,
+#[derive(Debug, Default)]
+pub struct Context {
+    /// The events that the options asked for.
+    pub requested: Option<Requested>,
     /// Only from `swarm`.
-    pub(super) swarm: Option<Origin>,
+    pub swarm: Option<Origin>,
     /// Only from `run`.
-    pub(super) vacuous: Option<Vec<String>>,
+    pub vacuous: Option<Vec<String>>,
 }
 
-pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Record>> {
+/// The key `swarm` of a line of `swarm --json`. Numbers are text, so that jq does not round them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Origin {
+    /// A digest of the networks that the options describe. All shards of a swarm have the same.
+    pub scenario: String,
+    /// As for `--seeds`.
+    pub seeds: String,
+    /// As for `--shard`.
+    pub shard: String,
+    /// The last seed that was started, once `--budget` is spent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub budget_ended_after: Option<String>,
+}
+
+/// Reads all reports of a file.
+pub fn read(path: &Path) -> anyhow::Result<Vec<Record>> {
     Ok(bitcraps_api::user_file::read_values(path, REPORTS_BYTES)?)
 }
 
